@@ -28,6 +28,9 @@ from consul_cluster.settings.snapshot_settings import SnapshotSettings
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.value_types import MOST_ENTRIES
 
+# Few nodes have so many cores, so such a request probably lacks its unit.
+_DOUBTFUL_CORES = 100
+
 
 # Pydantic puts the fields of the last class first, so the topics are in reverse order.
 class Settings(
@@ -93,6 +96,18 @@ class Settings(
     def _refuse_conflicts(self) -> Self:
         self._refuse(self._conflicts())
         return self
+
+    def doubtful(self) -> Iterator[Problem]:
+        """Yield the values that may not be what somebody meant. A running cluster may keep them."""
+        yield from super().doubtful()
+        for name, path, resources in (
+            ("server_resources", "", self.server_resources),
+            ("client_resources", "", self.client_resources),
+            *(("sidecars", f"[{index}].resources", each.resources) for index, each in enumerate(self.sidecars)),
+        ):
+            if (cpu := resources.requests.cpu) and cpu.isdecimal() and float(cpu) >= _DOUBTFUL_CORES:
+                reason = 'a number without a unit means whole cores: add m for thousandths, as in "500m"'
+                yield self.problem(name, cpu, path=f"{path}.requests.cpu")._replace(allowed="", reason=reason)
 
     def check_new_cluster(self) -> None:
         """Raise SettingsError if there is a value that only a running cluster may keep."""

@@ -13,7 +13,7 @@ _QUANTITY = re.compile(
 _FACTORS = {suffix: Decimal(1000) ** power for power, suffix in enumerate("num kMGTPE", start=-3)} | {
     f"{suffix}i": Decimal(1024) ** power for power, suffix in enumerate("KMGTPE", start=1)
 }
-_MOST_CPUS = 100
+_MOST_CPUS = 10_000
 _MOST_BYTES = 2**63 - 1
 
 LEAST_BYTES = 2**20
@@ -36,9 +36,9 @@ def quantity(text: str) -> Decimal:
 
 
 def is_cpu(text: str) -> bool:
-    """Return whether a quantity is an amount of CPU that an agent may need, below 100 cores.
+    """Return whether a quantity is an amount of CPU, below 10,000 cores.
 
-    `500` lacks its unit, and `500Mi` means 524 million cores. Raises ValueError if the text is not a quantity.
+    `500Mi` is a valid quantity, but means 524 million cores. Raises ValueError if the text is not a quantity.
     """
     return quantity(text) < _MOST_CPUS
 

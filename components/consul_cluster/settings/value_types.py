@@ -3,7 +3,6 @@
 import json
 import re
 from collections.abc import Callable, Collection, Hashable, Iterable
-from contextlib import suppress
 from functools import cache
 from ipaddress import ip_address
 from typing import Annotated, Any, Literal, Self, cast, get_args, get_origin
@@ -105,14 +104,6 @@ def has_valid_port(text: str) -> bool:
     return urlsplit(text).port != 0
 
 
-def _cpu(text: str) -> str:
-    """Return an amount of CPU. A large number lacks its unit: `500` stands for 500 cores."""
-    with suppress(ValueError):
-        if is_cpu(text):
-            return text
-    raise Refusal(allowed='cores, such as "250m" or 2', instead=f"{text}m" if text.isdecimal() else None)
-
-
 def _memory(text: str) -> str:
     """Return an amount of memory or of local storage. One below 1Mi lacks its unit, or has the wrong one."""
     if quantity(text) < LEAST_BYTES:
@@ -122,9 +113,11 @@ def _memory(text: str) -> str:
 
 def _size(text: str) -> str:
     """Return a number of bytes. Raises Refusal, with the quantity that was probably meant."""
-    with suppress(ValueError):
+    try:
         if is_size(text):
             return text
+    except ValueError:
+        pass
     raise Refusal(allowed='bytes, such as "512Mi" or "10Gi"', instead=likely_size(text))
 
 
@@ -133,7 +126,7 @@ Text = Annotated[str, WrapValidator(as_text)]
 # Names and other text in which a space has no meaning.
 Word = Annotated[Text, BeforeValidator(stripped)]
 Amount = Annotated[str, BeforeValidator(lambda value: json.dumps(value) if is_number(value) else stripped(value))]
-Cpu = Annotated[Amount, AfterValidator(_cpu)]
+Cpu = Annotated[Amount, only(is_cpu, 'cores, such as "250m" or 2')]
 Size = Annotated[Amount, AfterValidator(_size)]
 _Memory = Annotated[Size, AfterValidator(_memory)]
 Label = Annotated[Word, matching(LABEL, LABEL_ALLOWED)]

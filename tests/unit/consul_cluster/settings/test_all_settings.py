@@ -58,3 +58,25 @@ def test_every_setting_is_documented() -> None:
         assert not entry.setting.purpose.endswith(".")
         assert entry.setting.allowed
         assert entry.setting.change.effect
+
+
+@pytest.mark.parametrize(
+    ("key", "value", "path"),
+    [
+        ("serverResources", '{"requests": {"cpu": 500}}', ""),
+        ("clientResources", '{"requests": {"cpu": "500"}}', ""),
+        ("sidecars", '[{"name": "a", "image": "a:1.0", "resources": {"requests": {"cpu": 500}}}]', "[0].resources"),
+    ],
+)
+def test_only_a_running_cluster_keeps_a_cpu_request_without_its_unit(key: str, value: str, path: str) -> None:
+    settings = parse({key: value})
+    with pytest.raises(SettingsError) as refused:
+        settings.check_new_cluster()
+    assert f'{key}{path}.requests.cpu = "500" cannot be used: a number without a unit' in str(refused.value)
+
+
+@pytest.mark.parametrize(
+    "value", ['{"requests": {"cpu": 99}, "limits": {"cpu": 128}}', '{"requests": {"cpu": "128000m"}}']
+)
+def test_a_server_may_have_many_cores(value: str) -> None:
+    assert list(parse({"serverResources": value}).doubtful()) == []

@@ -31,7 +31,6 @@ PRODUCTION = {"environment": "production"}
         pytest.param({}, "storageSize", '"१Gi"', id="a size in other digits"),
         pytest.param({}, "serverResources", '{"requests": {"cpu": "2x"}}', id="a CPU that is no quantity"),
         pytest.param({}, "serverResources", '{"limits": {"cpu": "500Mi"}}', id="memory for a CPU"),
-        pytest.param({}, "serverResources", '{"requests": {"cpu": "500"}}', id="a CPU without its unit"),
         pytest.param({}, "serverResources", '{"limits": {"memory": "1"}}', id="memory without a unit"),
         pytest.param({}, "serverResources", '{"limits": {"memory": "512m"}}', id="m for M"),
         pytest.param({}, "serverResources", '{"cpu": "1"}', id="an unknown key inside"),
