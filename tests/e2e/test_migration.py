@@ -10,7 +10,7 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.old_clusters import chart, walkthrough
-from tests.support.operations import consul_cluster, environment
+from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import PROJECT_DIR, Stack
 
@@ -27,7 +27,7 @@ def run(stack: Stack, folder: Path, *texts: str) -> None:
     blocks = re.findall("```sh\n(.*?)```", (PROJECT_DIR / "docs" / "migration.md").read_text(), re.DOTALL)
     commands = "".join(block for text in texts for block in blocks if text in block)
     script = commands.replace("consul-prod", E2E_NAMESPACE)
-    subprocess.run(["bash", "-ec", script], cwd=folder, env=environment(stack), check=True, timeout=60)
+    subprocess.run(["bash", "-ec", script], cwd=folder, env=stack.environment, check=True, timeout=60)
 
 
 def change_catalog(consul: Consul, pod: str, action: str, node: dict[str, Any]) -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.support.consul import Consul
-from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
+from tests.support.local_kubernetes import check_rolling_update, check_way_back, local_kubernetes
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -42,6 +42,17 @@ def test_the_cluster_works(stack: Stack, consul: Consul) -> None:
 def test_a_preview_says_that_kubernetes_ignores_a_setting(stack: Stack) -> None:
     with stack.configured(stack.settings | {"clientMaxUnavailable": "2"}):
         assert "clientMaxUnavailable is ignored" in stack.preview()
+
+
+# After the test without the gate: with it, Kubernetes writes the default into the field, and then keeps it.
+def test_a_failed_change_is_taken_back_although_kubernetes_replaces_no_pod(
+    cluster: LocalKubernetes, stack: Stack, consul: Consul
+) -> None:
+    cluster.set_feature_gates("MaxUnavailableStatefulSet=true")
+    try:
+        assert "Deleted outdated pods that were not ready: consul-2" in check_way_back(stack, consul)
+    finally:
+        cluster.set_feature_gates("")
 
 
 def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul) -> None:

@@ -8,7 +8,6 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.installed_package import VERSION, install, released, write_project
-from tests.support.operations import environment
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -55,6 +54,6 @@ def test_the_cluster_is_healthy(another: Stack) -> None:
 def test_the_installed_command_finds_the_cluster(another: Stack, virtualenv: Path) -> None:
     command = [virtualenv / "bin" / "consul-cluster", "status", another.name]
     result = subprocess.run(
-        command, cwd=another.folder, env=environment(another), capture_output=True, text=True, check=False
+        command, cwd=another.folder, env=another.environment, capture_output=True, text=True, check=False
     )
     assert "No problems" in result.stdout, result.stdout + result.stderr

@@ -8,9 +8,9 @@ from typing import Any
 import pytest
 
 from tests.support.consul import Consul, server_names, wait_for
+from tests.support.local_kubernetes import check_way_back
 from tests.support.operations import consul_cluster
 from tests.support.stack import Stack
-from tests.support.writes import writes
 
 
 def test_a_restarted_server_keeps_its_address_and_vote(consul: Consul) -> None:
@@ -140,14 +140,7 @@ def test_up_restores_the_servers_that_somebody_removed(stack: Stack, consul: Con
 
 
 def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul: Consul) -> None:
-    before = consul.uids()
-    too_little = {"requests": {"cpu": "50m", "memory": "24Mi"}, "limits": {"memory": "24Mi"}}
-    with writes(stack, consul), consul.watched("server", 3) as missing:
-        with stack.configured(stack.settings | {"serverResources": too_little}), stack.updating():
-            wait_for("crashes of the first server", lambda: consul.restarts("server").get("consul-2", 0) > 1, 180)
-        stack.up()
-    assert max(missing) == 1, "more than one server was gone at a time"
-    assert {agent for agent, uid in consul.uids().items() if uid != before[agent]} == {"consul-2"}
+    check_way_back(stack, consul)
 
 
 def test_status_names_an_image_that_cannot_be_pulled(stack: Stack, consul: Consul) -> None:

@@ -7,9 +7,10 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.support.consul import Consul
+from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.stack import Stack
+from tests.support.writes import writes
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -48,3 +49,16 @@ def check_rolling_update(stack: Stack, consul: Consul, **changes: Any) -> None:
     assert not {*before.values()} & {*consul.uids().values()}
     assert consul.consul("kv", "get", "before/update") == "kept\n"
     assert "No problems" in consul_cluster(stack, "status", stack.name)
+
+
+def check_way_back(stack: Stack, consul: Consul) -> str:
+    """Take back a change with which no server starts, under load. Return what the second update prints."""
+    before = consul.uids()
+    too_little = {"requests": {"cpu": "50m", "memory": "24Mi"}, "limits": {"memory": "24Mi"}}
+    with writes(stack, consul), consul.watched("server", 3) as missing:
+        with stack.configured(stack.settings | {"serverResources": too_little}), stack.updating():
+            wait_for("crashes of the first server", lambda: consul.restarts("server").get("consul-2", 0) > 1, 180)
+        printed = stack.up()
+    assert max(missing) == 1, "more than one server was gone at a time"
+    assert {agent for agent, uid in consul.uids().items() if uid != before[agent]} == {"consul-2"}
+    return printed

@@ -12,7 +12,6 @@ from typing import Any
 import yaml
 
 from tests.support.stack import PROJECT_DIR, Stack
-from tools import toolchain
 
 _COMMAND = (sys.executable, "-m", "consul_cluster.operations")
 
@@ -25,7 +24,7 @@ def consul_cluster(stack: Stack, *arguments: str | Path, check: bool | None = Tr
     result = subprocess.run(
         [*_COMMAND, *arguments],
         cwd=PROJECT_DIR,
-        env=environment(stack),
+        env=stack.environment,
         capture_output=True,
         text=True,
         check=False,
@@ -53,7 +52,7 @@ def killed(stack: Stack, *arguments: str | Path) -> Generator[None]:
         process = subprocess.Popen(
             [*_COMMAND, *arguments],
             cwd=PROJECT_DIR,
-            env=environment(stack),
+            env=stack.environment,
             stdout=printed,
             stderr=subprocess.STDOUT,
             start_new_session=True,
@@ -73,9 +72,3 @@ def _kill_session(leader: int) -> None:
         with suppress(ProcessLookupError):
             if os.getsid(int(folder.name)) == leader:
                 os.kill(int(folder.name), signal.SIGKILL)
-
-
-def environment(stack: Stack) -> dict[str, str]:
-    """Return the environment of a user's shell: with Pulumi, kubectl, and the stack's Kubernetes cluster."""
-    kubectl = toolchain.binary("kubectl").parent
-    return {**stack.environment, "PATH": f"{kubectl}{os.pathsep}{stack.environment['PATH']}"}

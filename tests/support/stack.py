@@ -1,11 +1,12 @@
 """Stacks for tests on the real engine and providers, with their own backend, settings and names."""
 
 import json
+import os
 import shutil
 import signal
 import subprocess
 from collections.abc import Generator, Mapping
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -50,6 +51,9 @@ class Stack:
             "KUBECONFIG": str(self.kubeconfig),
             "NO_COLOR": "1",
         }
+        # Previews need no kubectl, and `make engine` builds none.
+        with suppress(toolchain.NotBuiltError):
+            self.environment["PATH"] = f"{toolchain.binary('kubectl').parent}{os.pathsep}{self.environment['PATH']}"
         # `stack init` writes the settings file beside Pulumi.yaml, so use a copy outside the project.
         shutil.copy(self.project / "Pulumi.yaml", self.folder)
         self._run("stack", "init", self.name, cwd=self.folder)

@@ -1,5 +1,6 @@
 """The guard: a record in the stack's state, and resource hooks that refuse dangerous changes, also in previews."""
 
+import asyncio
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -10,6 +11,7 @@ from consul_cluster.changes import mark
 from consul_cluster.changes.live_refusals import deleted, released, unchecked
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
+from consul_cluster.changes.stuck_pods import delete_stuck_pods, has_unready_pods
 from consul_cluster.changes.update import Update
 from consul_cluster.order import known_after
 from consul_cluster.settings import Settings
@@ -99,17 +101,22 @@ class ServersGuard:
 
     It also refuses to create or update the StatefulSet while a server's volume is Released: the server could not start.
     A StatefulSet that Kubernetes is deleting is not updated either: Pulumi would wait for its pods until the time-out.
+
+    Beside an update that it allows, it deletes the pods that would block the rolling update.
     """
 
     def __init__(self, name: str, volumes: Sequence[PersistentVolume]) -> None:
         """Prepare the hooks; `name` is the component's name, and `volumes` are those of its servers."""
         self._checked = False
         self._volumes = volumes
+        # The event loop keeps only weak references to tasks.
+        self._tasks: list[asyncio.Task[None]] = []
         on_dry_run = pulumi.ResourceHookOptions(on_dry_run=True)
         self._before_check = pulumi.ResourceHook(f"{name}-preflight", self._note_check, on_dry_run)
         self._with_volumes = pulumi.ResourceHook(f"{name}-volumes", self._refuse_released, on_dry_run)
         self._not_deleted = pulumi.ResourceHook(f"{name}-deleted", _refuse_deleted, on_dry_run)
         self._before_update = pulumi.ResourceHook(f"{name}-servers", self._refuse, on_dry_run)
+        self._unblocked = pulumi.ResourceHook(f"{name}-stuck-pods", self._unblock)
 
     def check(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the pre-flight check's Job."""
@@ -120,13 +127,13 @@ class ServersGuard:
         """Return the options of the servers' StatefulSet, which must depend on the Job."""
         hooks = pulumi.ResourceHookBinding(
             before_create=[self._with_volumes],
-            before_update=[self._not_deleted, self._with_volumes, self._before_update],
+            before_update=[self._not_deleted, self._with_volumes, self._before_update, self._unblocked],
         )
         return _hooked(opts, hooks)
 
     def clients(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the clients' StatefulSet."""
-        hooks = pulumi.ResourceHookBinding(before_update=[self._not_deleted])
+        hooks = pulumi.ResourceHookBinding(before_update=[self._not_deleted, self._unblocked])
         return _hooked(opts, hooks)
 
     async def _note_check(self, _args: pulumi.ResourceHookArgs) -> None:
@@ -146,6 +153,15 @@ class ServersGuard:
         restarted = was_restarted(await _known(args.old_outputs, "spec"))
         if not self._checked and (rolled or restarted or after["replicas"] < before["replicas"]):
             _raise_all([unchecked(args.urn)])
+
+    async def _unblock(self, args: pulumi.ResourceHookArgs) -> None:
+        # The status of a DaemonSet counts no replicas. It replaces such pods by itself.
+        if has_unready_pods(await _known(args.old_outputs, "status")):
+            before, after = await _known(args.old_inputs, "spec"), await _known(args.new_inputs, "spec")
+            metadata = await _known(args.old_outputs, "metadata")
+            generation = metadata["generation"] + (before["template"] != after["template"])
+            # The update starts when the hook has returned.
+            self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation)))
 
 
 def _hooked(opts: pulumi.ResourceOptions, hooks: pulumi.ResourceHookBinding) -> pulumi.ResourceOptions:

@@ -1,0 +1,80 @@
+"""Delete the pods that keep a rolling update from starting: docs/adr/0036-delete-stuck-pods.md."""
+
+import asyncio
+import json
+import subprocess
+import time
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+import pulumi
+
+# For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
+_WAIT_SECONDS = 60
+
+
+def has_unready_pods(status: Mapping[str, Any]) -> bool:
+    """Return whether the status of a StatefulSet counts pods that are not ready."""
+    return status.get("readyReplicas", 0) < status.get("replicas", 0)
+
+
+def stuck_pods(stateful_set: Mapping[str, Any], pods: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    """Return the pods of a StatefulSet that have an outdated template, are not ready, and are not being deleted."""
+    return [
+        pod
+        for pod in pods
+        if any(owner["uid"] == stateful_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences", ()))
+        and pod["metadata"]["labels"].get("controller-revision-hash") != stateful_set["status"]["updateRevision"]
+        and not any((each["type"], each["status"]) == ("Ready", "True") for each in pod["status"].get("conditions", ()))
+        and "deletionTimestamp" not in pod["metadata"]
+    ]
+
+
+async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> None:
+    """Delete the stuck pods of the StatefulSet with this metadata, once Kubernetes has noticed its `generation`.
+
+    A failure is only a warning, because most versions of Kubernetes go on by themselves.
+    """
+    try:
+        deleted = await asyncio.to_thread(_delete, metadata, generation)
+    except (OSError, subprocess.TimeoutExpired) as error:
+        pulumi.warn(
+            f"Cannot look for pods that block the rolling update of {metadata['name']}: {error}\n"
+            "If the update does not go on, delete the pods that are not ready: "
+            f"kubectl -n {metadata['namespace']} delete pod POD"
+        )
+        return
+    if deleted:
+        pulumi.info(f"Deleted outdated pods that were not ready: {', '.join(deleted)}")
+
+
+def _delete(metadata: Mapping[str, Any], generation: int) -> list[str]:
+    """Delete the stuck pods, and return their names."""
+    namespace, stateful_set = metadata["namespace"], _updated(metadata, generation)
+    stuck = stuck_pods(stateful_set, json.loads(_kubectl(namespace, "get", "pods", "--output=json"))["items"])
+    if stuck:
+        pods = json.dumps({"apiVersion": "v1", "kind": "List", "items": stuck})
+        _kubectl(namespace, "delete", "--filename=-", "--wait=false", "--ignore-not-found", stdin=pods)
+    return [pod["metadata"]["name"] for pod in stuck]
+
+
+def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
+    """Wait for the generation, and return the StatefulSet. A pod deleted earlier would get the old template again."""
+    deadline = time.monotonic() + _WAIT_SECONDS
+    while time.monotonic() < deadline:
+        live = json.loads(_kubectl(metadata["namespace"], "get", "statefulset", metadata["name"], "--output=json"))
+        if live["metadata"]["uid"] != metadata["uid"]:
+            raise OSError("kubectl's current context is another Kubernetes cluster than the stack's")
+        if live["status"].get("observedGeneration", 0) >= generation:
+            return live
+        time.sleep(1)
+    raise TimeoutError(f"Kubernetes has not noticed the new pod template within {_WAIT_SECONDS} s")
+
+
+def _kubectl(namespace: str, *arguments: str, stdin: str = "") -> str:
+    """Return what kubectl prints. Raises OSError with its last message if it fails."""
+    command = ["kubectl", "--namespace", namespace, *arguments]
+    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False, timeout=_WAIT_SECONDS)
+    if result.returncode:
+        raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
+    return result.stdout

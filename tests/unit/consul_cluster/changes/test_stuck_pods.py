@@ -1,0 +1,95 @@
+"""An update deletes only the pods that block it, and only in the stack's Kubernetes cluster."""
+
+import asyncio
+import json
+from typing import Any
+
+import pulumi
+import pytest
+
+from consul_cluster.changes import stuck_pods as module
+from consul_cluster.changes.stuck_pods import delete_stuck_pods, has_unready_pods, stuck_pods
+
+METADATA = {"namespace": "consul", "name": "consul", "uid": "ours"}
+
+
+def stateful_set(uid="ours", generation=2, revision="new") -> dict[str, Any]:
+    return {"metadata": {"uid": uid}, "status": {"observedGeneration": generation, "updateRevision": revision}}
+
+
+def pod(name="consul-2", revision="old", ready="False", owner="ours", **more) -> dict[str, Any]:
+    metadata = {"name": name, "labels": {"controller-revision-hash": revision}, "ownerReferences": [{"uid": owner}]}
+    return {"metadata": metadata | more, "status": {"conditions": [{"type": "Ready", "status": ready}]}}
+
+
+@pytest.mark.parametrize(
+    ("found", "stuck"),
+    [
+        pytest.param(pod(), True, id="outdated and not ready"),
+        pytest.param(pod() | {"status": {}}, True, id="not scheduled"),
+        pytest.param(pod(ready="True"), False, id="ready"),
+        pytest.param(pod(revision="new"), False, id="up to date"),
+        pytest.param(pod(deletionTimestamp="2026-01-01T00:00:00Z"), False, id="being deleted"),
+        pytest.param(pod(owner="theirs"), False, id="of another owner"),
+        pytest.param({"metadata": {"name": "bare"}, "status": {}}, False, id="without an owner"),
+    ],
+)
+def test_which_pods_are_stuck(found, stuck) -> None:
+    assert stuck_pods(stateful_set(), [found]) == ([found] if stuck else [])
+
+
+@pytest.mark.parametrize(
+    ("status", "unready"),
+    [
+        ({"replicas": 3, "readyReplicas": 3}, False),
+        ({"replicas": 3, "readyReplicas": 2}, True),
+        ({"replicas": 1}, True),
+        pytest.param({"desiredNumberScheduled": 3, "numberReady": 2}, False, id="a DaemonSet"),
+    ],
+)
+def test_whether_pods_are_not_ready(status, unready) -> None:
+    assert has_unready_pods(status) == unready
+
+
+@pytest.fixture
+def warnings(monkeypatch) -> list[str]:
+    found = []
+    monkeypatch.setattr(pulumi, "warn", found.append)
+    monkeypatch.setattr(pulumi, "info", print)
+    return found
+
+
+def deleted(monkeypatch, *stateful_sets) -> list[str]:
+    """Return the pods that are deleted if kubectl finds these StatefulSets, one after the other."""
+    answers, names = iter(stateful_sets), []
+
+    def kubectl(_namespace, verb, kind, *_arguments, stdin=""):
+        if verb == "delete":
+            names.extend(each["metadata"]["name"] for each in json.loads(stdin)["items"])
+        return json.dumps(next(answers) if kind == "statefulset" else {"items": [pod("consul-1", ready="True"), pod()]})
+
+    monkeypatch.setattr(module, "_kubectl", kubectl)
+    asyncio.run(delete_stuck_pods(METADATA, 2))
+    return names
+
+
+def test_a_pod_is_deleted_when_kubernetes_has_the_new_template(monkeypatch, warnings) -> None:
+    assert deleted(monkeypatch, stateful_set(generation=1, revision="old"), stateful_set()) == ["consul-2"]
+    assert warnings == []
+
+
+def test_nothing_is_deleted_in_another_cluster(monkeypatch, warnings) -> None:
+    assert deleted(monkeypatch, stateful_set(uid="theirs")) == []
+    assert "another Kubernetes cluster" in warnings[0]
+
+
+def test_the_wait_has_a_limit(monkeypatch, warnings) -> None:
+    monkeypatch.setattr(module, "_WAIT_SECONDS", 0.5)
+    assert deleted(monkeypatch, stateful_set(generation=1)) == []
+    assert "has not noticed the new pod template" in warnings[0]
+
+
+def test_without_kubectl_a_warning_says_what_to_do(monkeypatch, warnings, tmp_path) -> None:
+    monkeypatch.setenv("PATH", str(tmp_path))
+    asyncio.run(delete_stuck_pods(METADATA, 2))
+    assert "kubectl -n consul delete pod" in warnings[0]
