@@ -142,7 +142,7 @@ def _warnings(settings: Settings, update: Update, given: Mapping[int, GivenCa], 
     if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
         yield (
             f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
-            f"an alert will fire. Set {hours + 1} or more"
+            f"an alert about their age would fire. Set {hours + 1} or more"
         )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

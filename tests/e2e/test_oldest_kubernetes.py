@@ -50,7 +50,7 @@ def test_a_failed_change_is_taken_back_although_kubernetes_replaces_no_pod(
 ) -> None:
     cluster.set_feature_gates("MaxUnavailableStatefulSet=true")
     try:
-        assert "Deleted outdated pods that were not ready: consul-2" in check_way_back(stack, consul)
+        assert "Deleted outdated pods that had not started: consul-2" in check_way_back(stack, consul)
     finally:
         cluster.set_feature_gates("")
 

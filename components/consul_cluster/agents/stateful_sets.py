@@ -183,9 +183,9 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
 
 
 def _has_leader(settings: Settings) -> ProbeArgsDict:
-    """Return the servers' readiness probe, whose patience is longer than an election.
+    """Return the servers' readiness probe, which tolerates one round of an election.
 
-    From Kubernetes 1.37 on, a rolling update deletes all old pods at once that are not ready. Without a leader, a probe
+    From Kubernetes 1.37 on, a rolling update deletes all outdated, unready pods at once. Without a leader, a probe
     takes 2 s, and the first round of an election up to 4 s with the multiplier 1 (agent_config.election_seconds).
     """
     if settings.raft_multiplier == 1:

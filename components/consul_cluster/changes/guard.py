@@ -11,7 +11,7 @@ from consul_cluster.changes import mark
 from consul_cluster.changes.live_refusals import deleted, released, unchecked
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
-from consul_cluster.changes.stuck_pods import delete_stuck_pods, has_unready_pods
+from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
 from consul_cluster.order import known_after
 from consul_cluster.settings import Settings
@@ -102,7 +102,7 @@ class ServersGuard:
     It also refuses to create or update the StatefulSet while a server's volume is Released: the server could not start.
     A StatefulSet that Kubernetes is deleting is not updated either: Pulumi would wait for its pods until the time-out.
 
-    Beside an update that it allows, it deletes the pods that would block the rolling update.
+    During an allowed update, it deletes the pods that would block the rolling update.
     """
 
     def __init__(self, name: str, volumes: Sequence[PersistentVolume]) -> None:
@@ -155,8 +155,8 @@ class ServersGuard:
             _raise_all([unchecked(args.urn)])
 
     async def _unblock(self, args: pulumi.ResourceHookArgs) -> None:
-        # The status of a DaemonSet counts no replicas. It replaces such pods by itself.
-        if has_unready_pods(await _known(args.old_outputs, "status")):
+        # Never true for a DaemonSet, which replaces such pods by itself.
+        if may_be_stuck(await _known(args.old_outputs, "status")):
             before, after = await _known(args.old_inputs, "spec"), await _known(args.new_inputs, "spec")
             metadata = await _known(args.old_outputs, "metadata")
             generation = metadata["generation"] + (before["template"] != after["template"])

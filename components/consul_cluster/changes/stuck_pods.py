@@ -13,21 +13,28 @@ import pulumi
 _WAIT_SECONDS = 60
 
 
-def has_unready_pods(status: Mapping[str, Any]) -> bool:
-    """Return whether the status of a StatefulSet counts pods that are not ready."""
-    return status.get("readyReplicas", 0) < status.get("replicas", 0)
+def may_be_stuck(status: Mapping[str, Any]) -> bool:
+    """Return whether the status of a StatefulSet shows a pod that is not ready, or an unfinished rolling update."""
+    unfinished = status.get("currentRevision") != status.get("updateRevision")
+    return unfinished or status.get("readyReplicas", 0) < status.get("replicas", 0)
 
 
 def stuck_pods(stateful_set: Mapping[str, Any], pods: Iterable[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return the pods of a StatefulSet that have an outdated template, are not ready, and are not being deleted."""
+    """Return the pods of a StatefulSet that have an outdated template, have not started, and are not being deleted."""
     return [
         pod
         for pod in pods
         if any(owner["uid"] == stateful_set["metadata"]["uid"] for owner in pod["metadata"].get("ownerReferences", ()))
         and pod["metadata"]["labels"].get("controller-revision-hash") != stateful_set["status"]["updateRevision"]
-        and not any((each["type"], each["status"]) == ("Ready", "True") for each in pod["status"].get("conditions", ()))
+        # Not whether it is ready: without a leader, no server is.
+        and not _has_started(pod)
         and "deletionTimestamp" not in pod["metadata"]
     ]
+
+
+def _has_started(pod: Mapping[str, Any]) -> bool:
+    """Return whether all containers of a pod run, and have passed their startup probes."""
+    return {each.get("started") for each in pod["status"].get("containerStatuses", ())} == {True}
 
 
 async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> None:
@@ -37,15 +44,15 @@ async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> Non
     """
     try:
         deleted = await asyncio.to_thread(_delete, metadata, generation)
-    except (OSError, subprocess.TimeoutExpired) as error:
+    except (OSError, json.JSONDecodeError, subprocess.TimeoutExpired) as error:
         pulumi.warn(
-            f"Cannot look for pods that block the rolling update of {metadata['name']}: {error}\n"
-            "If the update does not go on, delete the pods that are not ready: "
+            f"Cannot delete pods that may block the rolling update of {metadata['name']}: {error}\n"
+            "If the update replaces no pod, delete the pod that crashes or cannot start: "
             f"kubectl -n {metadata['namespace']} delete pod POD"
         )
         return
     if deleted:
-        pulumi.info(f"Deleted outdated pods that were not ready: {', '.join(deleted)}")
+        pulumi.info(f"Deleted outdated pods that had not started: {', '.join(deleted)}")
 
 
 def _delete(metadata: Mapping[str, Any], generation: int) -> list[str]:

@@ -8,7 +8,7 @@ import pulumi
 import pytest
 
 from consul_cluster.changes import stuck_pods as module
-from consul_cluster.changes.stuck_pods import delete_stuck_pods, has_unready_pods, stuck_pods
+from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck, stuck_pods
 
 METADATA = {"namespace": "consul", "name": "consul", "uid": "ours"}
 
@@ -17,17 +17,21 @@ def stateful_set(uid="ours", generation=2, revision="new") -> dict[str, Any]:
     return {"metadata": {"uid": uid}, "status": {"observedGeneration": generation, "updateRevision": revision}}
 
 
-def pod(name="consul-2", revision="old", ready="False", owner="ours", **more) -> dict[str, Any]:
+def pod(name="consul-2", revision="old", started=(False,), owner="ours", **more) -> dict[str, Any]:
     metadata = {"name": name, "labels": {"controller-revision-hash": revision}, "ownerReferences": [{"uid": owner}]}
-    return {"metadata": metadata | more, "status": {"conditions": [{"type": "Ready", "status": ready}]}}
+    return {
+        "metadata": metadata | more,
+        "status": {"containerStatuses": [{"started": each, "ready": False} for each in started]},
+    }
 
 
 @pytest.mark.parametrize(
     ("found", "stuck"),
     [
-        pytest.param(pod(), True, id="outdated and not ready"),
+        pytest.param(pod(), True, id="outdated and not started"),
+        pytest.param(pod(started=(True, False)), True, id="a sidecar crashes"),
         pytest.param(pod() | {"status": {}}, True, id="not scheduled"),
-        pytest.param(pod(ready="True"), False, id="ready"),
+        pytest.param(pod(started=(True,)), False, id="started, but without a leader"),
         pytest.param(pod(revision="new"), False, id="up to date"),
         pytest.param(pod(deletionTimestamp="2026-01-01T00:00:00Z"), False, id="being deleted"),
         pytest.param(pod(owner="theirs"), False, id="of another owner"),
@@ -39,16 +43,17 @@ def test_which_pods_are_stuck(found, stuck) -> None:
 
 
 @pytest.mark.parametrize(
-    ("status", "unready"),
+    ("status", "expected"),
     [
         ({"replicas": 3, "readyReplicas": 3}, False),
         ({"replicas": 3, "readyReplicas": 2}, True),
         ({"replicas": 1}, True),
+        ({"replicas": 3, "readyReplicas": 3, "currentRevision": "old", "updateRevision": "new"}, True),
         pytest.param({"desiredNumberScheduled": 3, "numberReady": 2}, False, id="a DaemonSet"),
     ],
 )
-def test_whether_pods_are_not_ready(status, unready) -> None:
-    assert has_unready_pods(status) == unready
+def test_whether_an_update_looks_for_stuck_pods(status, expected) -> None:
+    assert may_be_stuck(status) == expected
 
 
 @pytest.fixture
@@ -66,7 +71,9 @@ def deleted(monkeypatch, *stateful_sets) -> list[str]:
     def kubectl(_namespace, verb, kind, *_arguments, stdin=""):
         if verb == "delete":
             names.extend(each["metadata"]["name"] for each in json.loads(stdin)["items"])
-        return json.dumps(next(answers) if kind == "statefulset" else {"items": [pod("consul-1", ready="True"), pod()]})
+        return json.dumps(
+            next(answers) if kind == "statefulset" else {"items": [pod("consul-1", started=(True,)), pod()]}
+        )
 
     monkeypatch.setattr(module, "_kubectl", kubectl)
     asyncio.run(delete_stuck_pods(METADATA, 2))
