@@ -143,9 +143,18 @@ def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul
     check_way_back(stack, consul)
 
 
-def test_status_names_an_image_that_cannot_be_pulled(stack: Stack, consul: Consul) -> None:
+def test_status_says_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
+
+    def wait_for_status(text: str) -> None:
+        wait_for(text, lambda: text in consul_cluster(stack, "status", stack.name, check=None), 180)
+
+    consul.kubectl("create", "quota", "team", "--hard=limits.cpu=100")
     with stack.configured(stack.settings | {"image": image}), stack.updating():
-        wait_for("the image", lambda: image in consul_cluster(stack, "status", stack.name, check=None), 180)
+        try:
+            wait_for_status("Set limits.cpu in serverResources and clientResources")
+        finally:
+            consul.kubectl("delete", "quota", "team")
+        wait_for_status(image)
     stack.up()
     assert consul.uids() == before

@@ -2,7 +2,7 @@
 
 import json
 import shlex
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
@@ -17,7 +17,7 @@ from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context, selector
 from consul_cluster.operations.status.last_update import update_problem
-from consul_cluster.operations.status.pod_states import cannot_start
+from consul_cluster.operations.status.pod_states import cannot_start, refused_pod
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
@@ -98,7 +98,7 @@ class Answers:
     """What the running cluster says.
 
     `pods` are the agents' pods as Kubernetes has them, and `agents` the answers of those that answer, by name. In the
-    pods `stopped`, no agent runs. `job_pods` are those of Jobs, such as the checks of an update.
+    pods `stopped`, no agent runs. `job_problems` say why Jobs, such as the checks of an update, cannot start.
     `cron_jobs` are the CronJobs for snapshots, by name. `formed` is whether the ConfigMap exists that keeps servers
     without data from starting alone.
     `members` and `peers` are the answers of agent/members and operator/raft/configuration, empty if no server answers.
@@ -109,7 +109,7 @@ class Answers:
     pods: Mapping[str, Mapping[str, Any]]
     agents: Mapping[str, AgentAnswer]
     stopped: Collection[str] = ()
-    job_pods: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
+    job_problems: Sequence[str] = ()
     cron_jobs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
     formed: bool = True
     members: Sequence[Mapping[str, Any]] = ()
@@ -127,15 +127,16 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     """
     naming = cluster.naming
     server = Server(naming, timeout_seconds=_TIMEOUT_SECONDS)
-    listed = server.objects("pods,cronjobs", selector({INSTANCE_LABEL: naming.name}))
+    listed = server.objects("pods,jobs,cronjobs", selector({INSTANCE_LABEL: naming.name}))
     every_pod = _by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
-    job_pods = {name: pod for name, pod in every_pod.items() if name not in pods}
+    job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
+    job_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
     cron_jobs = _by_name(listed, "CronJob")
     formed = bool(server.kubectl("get", "configmap", naming.formed, "--ignore-not-found", "--output=name"))
     if not pods:
         raise OperationError(
-            "\n".join(cannot_start(job_pods))
+            "\n".join(job_problems)
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
@@ -146,7 +147,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
         servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
         if not servers:
-            return Answers(pods, agents, stopped, job_pods, cron_jobs, formed, update_problem=update.result())
+            return Answers(pods, agents, stopped, job_problems, cron_jobs, formed, update_problem=update.result())
         # The leader, or else one with much data: others may know nothing about the cluster.
         best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
         server = replace(server, pod=best)
@@ -162,7 +163,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             pods,
             agents,
             stopped,
-            job_pods,
+            job_problems,
             cron_jobs,
             formed,
             members.result(),
@@ -171,6 +172,15 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             tokens.result(),
             update.result(),
         )
+
+
+def _refused_pods(server: Server, listed: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Yield why Kubernetes creates no pod for unfinished Jobs."""
+    for name, job in listed.items():
+        if not job["status"].keys() & {"active", "succeeded", "failed", "conditions"}:
+            failures = f"--field-selector=involvedObject.uid={job['metadata']['uid']},reason=FailedCreate"
+            if events := server.objects("events", failures):
+                yield refused_pod(name, events)
 
 
 def _by_name(objects: Sequence[dict[str, Any]], kind: str) -> dict[str, dict[str, Any]]:

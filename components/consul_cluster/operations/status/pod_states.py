@@ -1,6 +1,7 @@
 """What Kubernetes says about pods. Pure."""
 
-from collections.abc import Iterator, Mapping
+import re
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.identity import AGENT
@@ -41,7 +42,16 @@ def pod_state(pod: Mapping[str, Any] | None) -> str:
 def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     """Yield the pods of Jobs that cannot start, for example because of their image."""
     for name, pod in job_pods.items():
-        # With a colon if Kubernetes gives a reason.
+        # The state contains a colon only if Kubernetes gives a reason.
         state = pod_state(pod)
         if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING):
             yield f"{name}, a pod of an update or a snapshot, cannot start: {state}"
+
+
+def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:
+    """Return why a Job has no pod, and the settings that a quota demands. `events` have the reason FailedCreate."""
+    reason = max(events, key=lambda event: event["lastTimestamp"])["message"]
+    # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script
+    demanded = re.findall(r"(?:limits|requests)\.(?:cpu|memory)", reason.partition("must specify")[2])
+    remedy = f". Set {' and '.join(demanded)} in serverResources and clientResources" if demanded else ""
+    return f"Kubernetes refuses the pod of the Job {job}: {reason}{remedy}"

@@ -12,7 +12,7 @@ from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
-from consul_cluster.operations.status.pod_states import READY, cannot_start, pod_state
+from consul_cluster.operations.status.pod_states import READY, pod_state
 from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
 from consul_cluster.trust.subject import generations_in
@@ -105,7 +105,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         last_snapshot_test=_last_success(answers, cluster.naming.snapshot_test),
         agents=agents,
         problems=[
-            *cannot_start(answers.job_pods),
+            *answers.job_problems,
             *filter(None, (answers.update_problem, answers.token_problem)),
             *(answers.unready if leader else [_why_no_leader(cluster, answers)]),
             *_problems_of_agents(_declared(cluster, answers), agents),

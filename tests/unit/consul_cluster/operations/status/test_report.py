@@ -10,6 +10,7 @@ from consul_cluster.identity import CLIENT, COMPONENT_LABEL, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
+from consul_cluster.operations.status.pod_states import cannot_start
 from consul_cluster.operations.status.report import as_text, pod_state, status
 from tests.support.graph import development
 from tests.support.own_ca import own_ca
@@ -98,7 +99,7 @@ def test_a_job_whose_image_cannot_be_pulled_is_a_problem() -> None:
         "consul-acl-x": {"metadata": {}, "status": {"phase": "Pending"}},
         "consul-snapshot-x": {"metadata": {}, "status": {"phase": "Succeeded"}},
     }
-    (problem,) = problems(replace(HEALTHY, job_pods=pods))
+    (problem,) = problems(replace(HEALTHY, job_problems=[*cannot_start(pods)]))
     assert "consul-preflight-x" in problem
     assert "ErrImagePull: hashicorp/consul:1.22.99: not found" in problem
 
@@ -111,7 +112,7 @@ def test_an_init_container_whose_image_cannot_be_pulled_is_a_problem() -> None:
             "state": {"waiting": {"reason": "ErrImagePull", "message": "restic/restic:0.0.0: not found"}},
         }
     ]
-    (problem,) = problems(replace(HEALTHY, job_pods={"consul-snapshot-x": pod}))
+    (problem,) = cannot_start({"consul-snapshot-x": pod})
     assert "restic: ErrImagePull: restic/restic:0.0.0: not found" in problem
 
 
