@@ -1,7 +1,7 @@
 """Restore a snapshot in the cluster from which it was taken, or in a cluster with other agents, keys and tokens."""
 
 import time
-from collections.abc import Callable, Sequence, Set
+from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
@@ -20,6 +20,9 @@ trap 'rm "$file"' EXIT
 cat >"$file"
 consul snapshot restore "$file"
 """
+
+# 28 is curl's exit code for a time-out.
+_HANGS = 'curl --silent --max-time 20 --output /dev/null "$1" || [ $? != 28 ] || echo hangs'
 
 # Agents compare the catalog with their own services about once a minute,
 # https://developer.hashicorp.com/consul/docs/concept/consistency#periodic-synchronization
@@ -49,10 +52,23 @@ def restore(
             print("Restored the data. Registering the agents and tokens of this cluster", flush=True)
             _register_own(server, registrations, create_tokens)
         except (OperationError, KeyboardInterrupt) as error:
-            raise OperationError(
+            incomplete = (
                 f"The restore of {file} is not complete, and tokens and agents of this cluster may be missing: restore "
                 f"the file again with consul-cluster restore. {error}"
-            ) from None
+            )
+            raise OperationError("\n".join([*_deadlocks(server, cluster), incomplete])) from None
+    if deadlocks := list(_deadlocks(server, cluster)):
+        raise OperationError("\n".join([f"{file} is restored, but not on every server", *deadlocks]))
+
+
+def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    """Yield a message for each server that the restore has deadlocked (agents/README.md, Deadlocks in Consul)."""
+    for pod in server.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
+        # A server that does not run gets the data when it starts.
+        with suppress(OperationError):
+            if replace(server, pod=pod).run(_HANGS, server.url("health/service/consul?stale")):
+                restart = f"kubectl -n {server.naming.namespace} delete pod {pod} --grace-period=10"
+                yield f"{pod} hangs when it reads its own data. Restart it: {restart}"
 
 
 def _register_own(server: Server, registrations: Sequence[Registration], create_tokens: Callable[[], None]) -> None:

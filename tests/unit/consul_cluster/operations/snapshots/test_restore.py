@@ -35,7 +35,7 @@ JOB: dict[str, Any] = {
         },
     },
 }
-CLUSTER = RecordedCluster(Naming("east", "shop"), {}, {"east": {"aclEnabled": True}}, acl_job=JOB)
+CLUSTER = RecordedCluster(Naming("east", "shop"), {}, {"east": {"aclEnabled": True, "serverReplicas": 3}}, acl_job=JOB)
 
 
 def node(name: str, id_: str) -> dict[str, Any]:
@@ -67,6 +67,8 @@ class FakeServer(Server):
     """The ACL Job as Kubernetes has it; empty if somebody has deleted it."""
     starts: bool = True
     """Whether Kubernetes accepts the pod that creates the tokens."""
+    deadlocked: str = ""
+    """The server whose stale reads hang."""
     containers: Iterator[str] = field(default_factory=lambda: iter(["one", "one", "two"]))
     """The container of each client, each time that somebody asks."""
     actions: list[str] = field(default_factory=list[str])
@@ -85,7 +87,7 @@ class FakeServer(Server):
             self.actions.append(f"create tokens in {self.pod}")
         if "autopilot set-config" in script:
             self.actions.append(f"min-quorum {arguments[0]}")
-        return ""
+        return "hangs\n" if "echo hangs" in script and self.pod == self.deadlocked else ""
 
     def call(self, path: str, method: str = "GET", body: object = None) -> Any:
         """Answer a call: the catalog lacks `east-1` when it is first read after a deregistration."""
@@ -212,3 +214,12 @@ def test_agents_that_do_not_return_in_time_are_named(
     server = FakeServer(containers=iter([*containers, "two"]))
     with pytest.raises(OperationError, match=f"restore the file again.* {reason}"):
         restore(server, CLUSTER, file, REGISTRATIONS, file.with_name("before.snap"))
+
+
+@pytest.mark.parametrize(("seconds", "result"), [(300, "is restored, but"), (-1, "is not complete")])
+def test_a_deadlocked_server_is_named(file: Path, monkeypatch: pytest.MonkeyPatch, seconds: int, result: str) -> None:
+    monkeypatch.setattr("consul_cluster.operations.snapshots.restore._TIMEOUT_SECONDS", seconds)
+    with pytest.raises(OperationError, match=result) as error:
+        restore(FakeServer(deadlocked="east-2"), CLUSTER, file, REGISTRATIONS, file.with_name("before.snap"))
+    (line,) = (line for line in str(error.value).splitlines() if "hangs" in line)
+    assert "kubectl -n shop delete pod east-2 " in line
