@@ -25,7 +25,7 @@ from consul_cluster.settings.written_forms import without_slash
 
 _SCHEDULE = (
     'five fields in UTC, such as "0 * * * *" for every hour: minute, hour, day of month, month (1-12 or JAN-DEC), day '
-    "of week (0-6 or SUN-SAT)"
+    "of week (0-6 or SUN-SAT); or @hourly, @daily, @weekly, @monthly"
 )
 
 # restic checks the bucket's name: https://pkg.go.dev/github.com/minio/minio-go/v7/pkg/s3utils
