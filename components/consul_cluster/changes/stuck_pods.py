@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import shutil
 import subprocess
 import time
 from collections.abc import Iterable, Mapping
@@ -80,6 +81,8 @@ def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
 
 def _kubectl(namespace: str, *arguments: str, stdin: str = "") -> str:
     """Return what kubectl prints. Raises OSError with its last message if it fails."""
+    if not shutil.which("kubectl"):
+        raise OSError("kubectl is not on the PATH")
     command = ["kubectl", "--namespace", namespace, *arguments]
     result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False, timeout=_WAIT_SECONDS)
     if result.returncode:

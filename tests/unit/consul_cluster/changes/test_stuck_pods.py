@@ -99,4 +99,5 @@ def test_the_wait_has_a_limit(monkeypatch, warnings) -> None:
 def test_without_kubectl_a_warning_says_what_to_do(monkeypatch, warnings, tmp_path) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     asyncio.run(delete_stuck_pods(METADATA, 2))
+    assert "kubectl is not on the PATH" in warnings[0]
     assert "kubectl -n consul delete pod" in warnings[0]
