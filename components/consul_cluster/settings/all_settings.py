@@ -106,7 +106,7 @@ class Settings(
             *(("sidecars", f"[{index}].resources", each.resources) for index, each in enumerate(self.sidecars)),
         ):
             if (cpu := resources.requests.cpu) and cpu.isdecimal() and float(cpu) >= _DOUBTFUL_CORES:
-                reason = 'a number without a unit means whole cores: add m for thousandths, or 000m for so many cores'
+                reason = 'a number without a unit means whole cores: write thousandths, such as "500m" for half a core'
                 yield self.problem(name, cpu, path=f"{path}.requests.cpu")._replace(allowed="", reason=reason)
 
     def check_new_cluster(self) -> None:
