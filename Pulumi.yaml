@@ -78,8 +78,8 @@ config:
     description: How many clients a rolling update restarts at a time. For a StatefulSet, values other than 1 need Kubernetes 1.37, or its feature gate MaxUnavailableStatefulSet
     default: '1'
   clientMinReadySeconds:
-    description: How long a client must be ready before a rolling update restarts the next one. A client that restarts loses the services registered with it, and their owners need time to register them again
-    default: 10
+    description: How long a client must be ready before a rolling update restarts the next one. Set it if programs register themselves, and need time to do so again after their client has restarted
+    default: 0
   clientResources:
     description: A client's resource requests and limits, which replace the default as a whole
     default:
@@ -179,6 +179,9 @@ config:
   serviceLogins:
     description: The Kubernetes ServiceAccounts of other projects whose pods may log in to Consul. They get a token that may register the service with the name of the ServiceAccount
     default: []
+  registerPods:
+    description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
+    default: false
   dnsAddresses:
     description: Additional addresses of Kubernetes' DNS. Set them if DNS does not run in pods in kube-system
     default: []

@@ -4,17 +4,20 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
     from consul_cluster.component import ConsulCluster
     from consul_cluster.outputs import Outputs
     from consul_cluster.settings import Settings, SettingsError
 
-__all__ = ["ConsulCluster", "Outputs", "Settings", "SettingsError"]
+__all__ = ["ConsulCluster", "Outputs", "Settings", "SettingsError", "Sidecar", "registration_sidecar"]
 
 _MODULES = {
     "ConsulCluster": "component",
     "Outputs": "outputs",
     "Settings": "settings",
     "SettingsError": "settings",
+    "Sidecar": "applications.sidecar",
+    "registration_sidecar": "applications.sidecar",
 }
 
 

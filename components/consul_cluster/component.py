@@ -15,6 +15,7 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
+from consul_cluster.applications.registration_objects import create_registration
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update, read_update
 from consul_cluster.checks import check_declaration
@@ -125,10 +126,11 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         if not update.prepares:
             create_snapshot_job(cluster, files, snapshots, [healthy], prepared)
 
-        # Edge: how monitoring and users reach the agents. Nobody gets a token before it exists.
+        # Edge: how monitoring, users and applications reach the agents. Nobody gets a token before it exists.
         issued = known_after(acl_jobs, acl.current_secret_ids()) if acl else None
         create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, guarded)
         create_ui_ingress(cluster, authority, servers, guarded)
+        create_registration(cluster, authority, services, guarded, steps.next(healthy))
 
         parts = Parts(cluster, keys, authority, certificates, files, services, issued)
         Outputs.__init__(self, **hide(settings, output_values(parts)))

@@ -36,6 +36,21 @@ class Naming:
         return f"{self.name}-client"
 
     @property
+    def client_api(self) -> str:
+        """Return the name of the Service that leads each caller to one client, for as long as that is ready."""
+        return f"{self.clients}-api"
+
+    @property
+    def client_addresses(self) -> str:
+        """Return the name of the ConfigMap with the clients' addresses, which a client reads when it starts."""
+        return f"{self.clients}-addresses"
+
+    @property
+    def registration(self) -> str:
+        """Return the name of the ConfigMap that the sidecars of applications read, and of the Role that allows it."""
+        return f"{self.name}-registration"
+
+    @property
     def bootstrap(self) -> str:
         """Return the name of the ConfigMap that servers read only when the cluster bootstraps."""
         return f"{self.name}-bootstrap"
@@ -143,7 +158,7 @@ class Naming:
 
     def client_dns_names(self, settings: Settings) -> list[str]:
         """Return the DNS names in the certificate of the clients' API."""
-        return [*_names(settings, self.host(self.clients)), "localhost"]
+        return [*_names(settings, self.host(self.clients), self.host(self.client_api)), "localhost"]
 
 
 def _names(settings: Settings, headless: str, *others: str) -> list[str]:

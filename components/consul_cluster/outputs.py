@@ -20,6 +20,7 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, outside_token, service_tokens
 from consul_cluster.consul.agent_config import HTTPS_PORT, render
 from consul_cluster.consul.outside_agents import outside_config
+from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
 from consul_cluster.network.services import Services
 from consul_cluster.settings import Settings
@@ -96,6 +97,11 @@ def _api(naming: Naming, service: str) -> str:
     return f"https://{naming.host(service)}:{HTTPS_PORT}"
 
 
+def _client_api(parts: Parts) -> str:
+    naming = parts.cluster.naming
+    return _api(naming, naming.clients if parts.cluster.settings.client_kind == DAEMON_SET else naming.client_api)
+
+
 def _dns(service: ServiceSpec) -> str:
     """Return the DNS Service's address. Kubernetes assigns it, so it is unknown in the preview of a new cluster."""
     address = service.cluster_ip or "(assigned by Kubernetes)"
@@ -134,9 +140,10 @@ class Outputs:
     )
     client_address: str = field(
         metadata=_public(
-            "The clients' API, reachable from `clientNamespaces`: `https://consul-client.<namespace>.svc:8501`. With a "
-            "DaemonSet, the client on the caller's node answers.",
-            lambda parts: _api(parts.cluster.naming, parts.cluster.naming.clients),
+            "A client's API, reachable from `clientNamespaces`: `https://consul-client-api.<namespace>.svc:8501`. A "
+            "caller keeps its client while that is ready. With a DaemonSet it is `consul-client`, and the client on "
+            "the caller's node answers.",
+            _client_api,
         )
     )
     dns_address: pulumi.Output[str] = field(

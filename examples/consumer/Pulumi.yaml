@@ -1,5 +1,5 @@
 name: consul-consumer
-description: An application that registers itself with the Consul cluster of another stack
+description: An application whose pods register with the Consul cluster of another stack
 runtime:
   name: python
   options:

@@ -1,15 +1,17 @@
 """A Kubernetes cluster and a stack for the end-to-end tests of each worker, separate from those of the user."""
 
+import json
 from collections.abc import Generator, Iterator
 from typing import Any
 
 import pytest
 
+from tests.support.applications import on_every_node
 from tests.support.consul import Consul
 from tests.support.diagnosis import diagnosis
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.pods import IDLE, INSIDE, pod, running
-from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION
+from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION, REGISTERING
 from tests.support.stack import Stack
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -48,7 +50,7 @@ def first_image() -> str:
 def stack(cluster: LocalKubernetes, first_image: str, tmp_path_factory: pytest.TempPathFactory) -> Stack:
     """Return the updated development stack. Tests must undo their changes, except test_changes' upgrade."""
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(E2E_DEVELOPMENT | {"image": first_image})
+    stack.configure(E2E_DEVELOPMENT | REGISTERING | {"image": first_image})
     stack.up()
     return stack
 
@@ -78,6 +80,17 @@ def consul(stack: Stack) -> Consul:
     consul = Consul(stack.kubeconfig, E2E_NAMESPACE, stack.outputs()["managementToken"])
     consul.wait_healthy()
     return consul
+
+
+@pytest.fixture(scope="module")
+def apps(stack: Stack) -> Iterator[Consul]:
+    """Yield a namespace of the Pod Security level `restricted`, with an instance of the service `app` on each node."""
+    namespace = Consul(stack.kubeconfig, "apps")
+    metadata = {"name": "apps", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
+    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
+    namespace.kubectl("apply", "--filename=-", stdin=json.dumps(manifest))
+    with on_every_node(namespace):
+        yield namespace
 
 
 # One pod for each module, because the tests of some modules delete all pods of the namespace.

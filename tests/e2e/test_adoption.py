@@ -14,7 +14,7 @@ from tests.support.stack import Stack
 @pytest.fixture
 def consul(production: Stack) -> Iterator[Consul]:
     """Yield the production cluster, with a value and a login, and restore the stack's settings afterwards."""
-    production.configure(E2E_PRODUCTION | {"serviceLogins": ["web-production/web"]})
+    production.configure(E2E_PRODUCTION | {"serviceLogins": ["web-production/web"], "registerPods": True})
     production.up()
     consul = Consul(production.kubeconfig, E2E_PRODUCTION["namespace"], production.outputs()["managementToken"])
     consul.consul("kv", "put", "kept", "value")

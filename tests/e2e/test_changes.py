@@ -5,8 +5,9 @@ from typing import Any
 
 import pytest
 
+from tests.support.applications import unharmed
 from tests.support.consul import Consul, server_names
-from tests.support.settings import E2E_DEVELOPMENT
+from tests.support.settings import E2E_DEVELOPMENT, REGISTERING
 from tests.support.stack import Stack
 from tests.support.writes import writes
 from tools import toolchain
@@ -23,11 +24,11 @@ def first_image(cluster: LocalKubernetes) -> str:
     return PREVIOUS_IMAGE
 
 
-def test_an_upgrade_restarts_one_server_at_a_time(stack: Stack, consul: Consul) -> None:
+def test_an_upgrade_restarts_one_server_at_a_time(stack: Stack, consul: Consul, apps: Consul) -> None:
     assert stack.settings["image"] == PREVIOUS_IMAGE
-    stack.configure(E2E_DEVELOPMENT)
+    stack.configure(E2E_DEVELOPMENT | REGISTERING)
     before = consul.uids("server")
-    with writes(stack, consul), consul.watched("server", 3) as missing:
+    with unharmed(consul, apps), writes(stack, consul), consul.watched("server", 3) as missing:
         stack.up()
     assert not set(before.values()) & set(consul.uids("server").values())
     assert max(missing) == 1, "more than one server was gone at a time"

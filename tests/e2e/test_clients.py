@@ -50,6 +50,7 @@ def test_clients_scale_up_and_down(stack: Stack, settings: dict[str, Any], consu
         stack.up()
         # No wait here: `up` must have waited.
         assert consul.alive() == server_names(3) | client_names(clients)
+        assert ("consul-client-3" in consul.consul("catalog", "nodes")) is (clients == 4)
     assert consul.uids("server") == servers
 
 
@@ -89,15 +90,13 @@ def test_a_client_that_hangs_is_restarted(cluster: LocalKubernetes, consul: Cons
 
 
 @pytest.mark.soak
-def test_a_client_that_could_not_leave_joins_at_another_address(cluster: LocalKubernetes, consul: Consul) -> None:
+def test_a_client_that_was_found_dead_joins_at_the_same_address(cluster: LocalKubernetes, consul: Consul) -> None:
     client = max(client_names(3))
-    before = consul.address(client)
-    # A frozen agent cannot leave, so the others list its old address as alive for some seconds. This can end the new
-    # client's gossip.
+    before = consul.member(client)
     faults.freeze(cluster, consul.namespace, client, "consul")
+    wait_for("a dead client", lambda: consul.member(client).status == "failed")
     consul.kubectl("delete", "pod", client, "--force", "--grace-period=0")
-    wait_for("a new pod", lambda: consul.address(client) not in ("", before))
-    wait_for("its address in gossip", lambda: consul.member(client).address == consul.address(client), 120)
+    wait_for("the same member", lambda: consul.member(client) == before, 20)
     consul.wait_healthy()
     # The agent joins once by itself (retry_join).
     wait_for("another join", lambda: consul.kubectl("logs", client).count("(LAN) joined") > 1)

@@ -1,4 +1,4 @@
-"""Faults under load: no acknowledged write is lost, and the gap between acknowledged writes stays short.
+"""Faults under load: no acknowledged write and no lock is lost, writes go on, and instances stay in the catalog.
 
 `make test` causes the faults that take seconds, once; `make soak` all of them, RUNS times.
 """
@@ -8,6 +8,7 @@ from statistics import median
 
 import pytest
 
+from tests.support.applications import watched
 from tests.support.consul import Consul
 from tests.support.faults import FAULTS, SETTLE_SECONDS, Fault, Scene
 from tests.support.load import Call, Load, allowed_gap, judge
@@ -16,10 +17,10 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
 def replace_restarted(consul: Consul) -> None:
-    """Give each server whose container has restarted a new pod: Kubernetes delays a second restart by 10 s."""
-    for server, restarts in consul.restarts("server").items():
+    """Give each agent whose container has restarted a new pod: Kubernetes delays a second restart by 10 s."""
+    for agent, restarts in consul.restarts().items():
         if restarts:
-            consul.kubectl("delete", "pod", server)
+            consul.kubectl("delete", "pod", agent)
             consul.wait_healthy()
 
 
@@ -32,12 +33,13 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 @pytest.mark.usefixtures("settings")
-def test_no_fault_loses_a_write(
+def test_no_fault_loses_a_write_or_a_lock(
     request: pytest.FixtureRequest,
     fault: Fault,
     cluster: LocalKubernetes,
     stack: Stack,
     consul: Consul,
+    apps: Consul,
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     runs = request.config.getoption("--soak", default=0) or 1
@@ -45,13 +47,16 @@ def test_no_fault_loses_a_write(
     for _ in range(runs):
         replace_restarted(consul)
         scene = Scene.now(cluster, stack, consul)
-        with Load(consul, stack.outputs()["caCertificate"]) as load:
+        down = scene.node if fault.hits_node else ""
+        with watched(consul, apps, down) as seen, Load(consul, stack.outputs()["caCertificate"]) as load:
             fault.cause(scene)
             time.sleep(SETTLE_SECONDS)
             consul.wait_healthy(seconds=180)
         gaps.append(load.longest_gap())
         with capsys.disabled():
-            print(f"\n{fault.name}: {gaps[-1]:.2f} s, {len(load.history)} calls", end=" ")
+            print(f"\n{fault.name}: {gaps[-1]:.2f} s, {len(load.history)} calls, {seen}", end=" ")
+        assert seen.lost == []
+        assert seen.absence <= fault.absence
     assert median(gaps) <= allowed_gap(fault.goal, runs)
 
 
@@ -76,9 +81,9 @@ def test_the_checker_finds_a_write_that_was_lost() -> None:
 
 
 def test_the_documentation_lists_every_fault_with_its_aim() -> None:
-    faults = (PROJECT_DIR / "docs" / "faults.md").read_text()
+    faults = (PROJECT_DIR / "docs" / "faults.md").read_text().partition("\n## ")[0]
     _, *lines = (line for line in faults.splitlines() if line.startswith("| "))
     rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines)
-    assert [(name, aim.partition(" (")[0]) for name, _, aim in rows] == [
+    assert [(name, aim.partition(" (")[0]) for name, _, aim, *_ in rows] == [
         (fault.name, f"≤ {fault.goal:g} s") for fault in FAULTS
     ]

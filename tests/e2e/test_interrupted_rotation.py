@@ -25,7 +25,7 @@ NAMESPACE = "rotating"
 def stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     """Yield another stack in the Kubernetes of the other tests; destroy it at the end."""
     stack = Stack(tmp_path_factory.mktemp("rotating"), NAMESPACE, kubeconfig=cluster.kubeconfig)
-    own = {"environment": "development", "namespace": NAMESPACE, "clientMinReadySeconds": 0}
+    own = {"environment": "development", "namespace": NAMESPACE}
     stack.configure(E2E_PRODUCTION | own)
     stack.up()
     yield stack

@@ -8,6 +8,7 @@ from typing import Any
 import httpx
 import pytest
 
+from tests.support.applications import unharmed
 from tests.support.consul import Consul, wait_for
 from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
 from tests.support.operations import consul_cluster
@@ -23,7 +24,8 @@ CLUSTER_DOMAIN = "k8s.example"
 SETTINGS: dict[str, Any] = E2E_DEVELOPMENT | {
     "clusterDomain": CLUSTER_DOMAIN,
     "nodeAddresses": [str(IPV6.machines)],
-    "clientNamespaces": ["default"],
+    "clientNamespaces": ["default", "apps"],
+    "registerPods": True,
 }
 
 
@@ -86,5 +88,6 @@ def test_the_ingress_serves_the_ui(cluster: LocalKubernetes, stack: Stack) -> No
     assert wait_for("answer of the UI", title)
 
 
-def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul) -> None:
-    check_rolling_update(stack, consul, logLevel="debug")
+def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul, apps: Consul) -> None:
+    with unharmed(consul, apps):
+        check_rolling_update(stack, consul, logLevel="debug")

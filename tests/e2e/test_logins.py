@@ -8,10 +8,14 @@ from typing import Any
 
 import pytest
 
+from consul_cluster import registration_sidecar
+from consul_cluster.applications.admission import pod_additions
+from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import PROJECT_DIR, Stack
+from tools import toolchain
 
 OUTPUTS_PAGE = PROJECT_DIR / "docs" / "outputs.md"
 LOGIN = (
@@ -19,10 +23,6 @@ LOGIN = (
     "-bearer-token-file=/var/run/secrets/kubernetes.io/serviceaccount/token"
 )
 READ_SELF = "consul acl token read -self -token-file=/tmp/token"
-
-
-def account(name: str, **annotations: str) -> dict[str, Any]:
-    return {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "annotations": annotations}}
 
 
 def caller(name: str, service_account: str, outputs: dict[str, Any]) -> dict[str, Any]:
@@ -49,7 +49,8 @@ def namespace(stack: Stack, name: str) -> Generator[Consul]:
 def shops(stack: Stack) -> Iterator[tuple[Consul, Consul]]:
     """Yield two namespaces that may call Consul. In the first, the ServiceAccount `web` may log in."""
     callers = [*stack.settings["clientNamespaces"], "shop", "other-shop"]
-    with stack.configured(stack.settings | {"clientNamespaces": callers, "serviceLogins": ["shop/web"]}):
+    logins = {"clientNamespaces": callers, "serviceLogins": ["shop/web"], "registerPods": False}
+    with stack.configured(stack.settings | logins):
         stack.up()
         with namespace(stack, "shop") as shop, namespace(stack, "other-shop") as other:
             yield shop, other
@@ -66,7 +67,7 @@ def test_the_documented_pod_registers_itself_and_logs_out(shops: tuple[Consul, C
     shop, _ = shops
     section = OUTPUTS_PAGE.read_text().partition("\n## A login instead of a token\n")[2]
     _, manifest = re.findall(r"```yaml\n(.*?)```", section.partition("\n## ")[0], re.DOTALL)
-    shop.kubectl("apply", "--filename=-", stdin=manifest.replace("client.consul.svc", f"client.{consul.namespace}.svc"))
+    shop.kubectl("apply", "--filename=-", stdin=manifest.replace(".consul.svc", f".{consul.namespace}.svc"))
     wait_for("registered service", lambda: "web" in consul.consul("catalog", "services").split())
     (token,) = login_tokens(consul)
     assert token["AuthMethod"] == "shop_web"
@@ -74,6 +75,18 @@ def test_the_documented_pod_registers_itself_and_logs_out(shops: tuple[Consul, C
     shop.kubectl("delete", "--filename=-", stdin=manifest)
     assert "web" not in consul.consul("catalog", "services").split()
     assert login_tokens(consul) == []
+
+
+def test_the_sidecar_works_without_the_policy(shops: tuple[Consul, Consul], consul: Consul) -> None:
+    shop, _ = shops
+    patch = consul.kubectl("get", "configmap", "consul-registration", "--output=jsonpath={.data.patch}")
+    sidecar = registration_sidecar(namespace=consul.namespace, image=toolchain.CONSUL_IMAGE)
+    assert json.loads(patch)["spec"]["template"]["spec"] == pod_additions(sidecar)
+    with running(shop, account("web"), workload("Deployment", application("web", port="8080"))):
+        shop.kubectl("patch", "deployment", "web", "--patch", patch)
+        wait_for("instance", lambda: instances(consul, "web"))
+    wait_for("logout", lambda: not login_tokens(consul))
+    assert instances(consul, "web", "") == []
 
 
 def test_only_the_listed_account_can_log_in(shops: tuple[Consul, Consul], stack: Stack, consul: Consul) -> None:
@@ -111,3 +124,16 @@ def test_a_removed_entry_revokes_the_tokens(shops: tuple[Consul, Consul], stack:
             stack.configure(declared)
             stack.up()
         shop.run("web", "sh", "-c", LOGIN)
+
+
+def test_a_listed_name_belongs_to_its_namespace(shops: tuple[Consul, Consul], stack: Stack, consul: Consul) -> None:
+    shop, other = shops
+    stack.configure(stack.settings | {"registerPods": True})
+    stack.up()
+    web = (account("web"), application("web", port="8080"))
+    renamed = account("renamed", **{"consul.hashicorp.com/service-name": "Web"})
+    with running(shop, *web), running(other, *web, renamed, application("renamed", port="8080")):
+        for name in ("web", "renamed"):
+            wait_for("refusal", lambda name=name: "may not log in" in other.kubectl("logs", name, "--all-containers"))
+        found = wait_for("instance", lambda: instances(consul, "web"))
+        assert {each["Service"]["Meta"]["k8s-namespace"] for each in found} == {"shop"}

@@ -44,6 +44,13 @@ def test_a_preview_says_that_kubernetes_ignores_a_setting(stack: Stack) -> None:
         assert "clientMaxUnavailable is ignored" in stack.preview()
 
 
+def test_a_preview_names_the_other_way_to_register_pods(stack: Stack) -> None:
+    with stack.configured(stack.settings | {"registerPods": True}):
+        printed = stack.preview(check=False)
+    assert "registerPods = true cannot be used" in printed
+    assert "registration_sidecar" in printed
+
+
 # After the test without the gate: with it, Kubernetes writes the default into the field, and then keeps it.
 def test_a_failed_change_is_taken_back_although_kubernetes_replaces_no_pod(
     cluster: LocalKubernetes, stack: Stack, consul: Consul

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from tests.support.applications import ABSENCE_SECONDS, instances, watched
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster, rotate
 from tests.support.pods import IDLE, pod, running
@@ -41,7 +42,8 @@ def platform(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory)
         "storageNodes": ["node-1"],
         "serverReplicas": 1,
         "clientKind": "DaemonSet",
-        "clientNamespaces": ["default"],
+        "clientNamespaces": ["default", "apps"],
+        "registerPods": True,
         "priority": 1000,
         "zoneSpread": "required",
     }
@@ -80,6 +82,25 @@ def test_a_pod_reaches_the_client_on_its_node(platform: Stack) -> None:
             get = ("curl", "--silent", "--insecure", "--header", "@-", f"{outputs['clientAddress']}/v1/agent/self")
             said = callers.run("caller", *get, stdin=f"X-Consul-Token: {outputs['managementToken']}")
         assert json.loads(said)["Config"]["NodeName"] == client
+
+
+def test_instances_stay_while_the_clients_restart(platform: Stack, apps: Consul, consul: Consul) -> None:
+    own = Consul(platform.kubeconfig, NAMESPACE, platform.outputs()["managementToken"])
+    with watched(own, apps) as seen:
+        own.kubectl("rollout", "restart", "daemonset/consul-client")
+        own.kubectl("rollout", "status", "daemonset/consul-client")
+    print(seen)
+    assert seen.absence <= ABSENCE_SECONDS
+    assert [lock for lock in seen.lost if not lock.startswith("consul-client-")] == []
+
+    def places() -> list[tuple[str, str]]:
+        found = instances(own, "app", "")
+        return sorted((each["Service"]["Meta"]["pod-name"], own.node(each["Node"]["Node"])) for each in found)
+
+    nodes = sorted((each["metadata"]["name"], each["spec"]["nodeName"]) for each in apps.objects("pods", "-l=app=app"))
+    wait_for("instances at the clients of their nodes", lambda: places() == nodes)
+    # Two stacks list the namespace, so the pods are in both catalogs.
+    wait_for("instances in the other cluster", lambda: len(instances(consul, "app")) == 3)
 
 
 def test_consul_checks_a_configuration_before_a_server_restarts(platform: Stack) -> None:

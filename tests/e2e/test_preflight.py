@@ -26,15 +26,16 @@ def test_a_restarted_server_keeps_its_address_and_vote(consul: Consul) -> None:
 
 
 def zombies(consul: Consul) -> list[int]:
-    """Return the number of zombie processes in the pods of two servers. They stay until the pod restarts."""
+    """Return the number of zombie processes in the pods of two clients. They stay until the pod restarts."""
     count = r"grep -l '^State:\sZ' /proc/[0-9]*/status 2>/dev/null | wc -l"
-    return [int(consul.run(server, "sh", "-c", count)) for server in ("consul-1", "consul-2")]
+    return [int(consul.run(client, "sh", "-c", count)) for client in ("consul-client-1", "consul-client-2")]
 
 
 def test_a_server_that_is_away_keeps_its_vote(stack: Stack, consul: Consul) -> None:
     with consul.without("consul-0"):
-        # Gossip finds the server dead within seconds, and autopilot looks for dead servers every 10 s.
-        time.sleep(30)
+        wait_for("a dead server", lambda: consul.member("consul-0", pod="consul-1").status == "failed")
+        # Autopilot looks for dead servers every 10 s.
+        time.sleep(12)
         before = zombies(consul)
         found = json.loads(consul_cluster(stack, "status", stack.name, "--json", check=False))
         assert zombies(consul) == before
@@ -120,8 +121,8 @@ def test_a_degraded_cluster_shrinks_only_if_allowed(stack: Stack, settings: dict
 def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) -> None:
     before = consul.uids("server")
     with consul.without("consul-0"):
-        # Autopilot looks every 2 s.
-        wait_for("dead server", lambda: "false" in consul.consul("operator", "autopilot", "state", pod="consul-1"))
+        # The others have a leader again, but gossip has not found the server dead.
+        time.sleep(5)
         consul.kubectl("delete", "pod", "consul-2", "--wait=false")
         for number in range(20):
             assert "Success" in consul.consul("kv", "put", f"while/degraded/{number}", "x", pod="consul-1")

@@ -17,6 +17,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.applications import unharmed
 from tests.support.certificates import issuers, served
 from tests.support.consul import Consul, client_names, server_names, wait_for
 from tests.support.load import Load, allowed_gap, judge
@@ -63,7 +64,9 @@ def calling(port: int, trust: ssl.SSLContext) -> Generator[list[str]]:
 
 
 @pytest.mark.soak
-def test_one_command_rotates_to_the_users_own_ca(cluster: LocalKubernetes, stack: Stack, consul: Consul) -> None:
+def test_one_command_rotates_to_the_users_own_ca(
+    cluster: LocalKubernetes, stack: Stack, consul: Consul, apps: Consul
+) -> None:
     own = own_ca("Example Intermediate")
     stack.set_own_ca(2, own.chain, own.key)
     settings = stack.settings
@@ -73,7 +76,7 @@ def test_one_command_rotates_to_the_users_own_ca(cluster: LocalKubernetes, stack
     with stack.configured(settings | {"caKeys": [2]}):
         assert "caKeys cannot change from [1] to [2]" in " ".join(stack.preview(check=False).split())
     trust = ssl.create_default_context(cadata=old)
-    with Load(consul, old) as load, calling(cluster.https_port, trust) as failed:
+    with unharmed(consul, apps), Load(consul, old) as load, calling(cluster.https_port, trust) as failed:
         # As a project does which uses the output: it trusts both CAs before the new one signs.
         stack.configure(settings | {"caKeys": [1, 2]})
         stack.up()
@@ -131,9 +134,9 @@ def test_one_command_rotates_to_the_users_own_ca(cluster: LocalKubernetes, stack
     assert "No key exists" in consul.consul("kv", "get", "former", check=False)
 
 
-def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul) -> None:
+def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul, apps: Consul) -> None:
     before, agents, restarts = served(consul), consul.uids(), consul.restarts()
-    with writes(stack, consul), Load(consul, stack.outputs()["caCertificate"]) as load:
+    with unharmed(consul, apps), writes(stack, consul), Load(consul, stack.outputs()["caCertificate"]) as load:
         printed = consul_cluster(stack, *rotate(stack, "certificates"))
     assert "All 6 agents serve certificates with new keys, of the generation 2, at all ports" in printed
     after = served(consul)
@@ -147,10 +150,10 @@ def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul) -> N
 
 
 @pytest.mark.soak
-def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul) -> None:
+def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul, apps: Consul) -> None:
     old, ca = stack.outputs()["gossipKey"], stack.outputs()["caCertificate"]
     agents, restarts = consul.uids(), consul.restarts()
-    with writes(stack, consul), Load(consul, ca) as load:
+    with unharmed(consul, apps), writes(stack, consul), Load(consul, ca) as load:
         printed = consul_cluster(stack, *rotate(stack, "gossip"))
     new = stack.outputs()["gossipKey"]
     assert new != old
@@ -176,7 +179,7 @@ def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul) -> Non
 
 
 @pytest.mark.soak
-def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul) -> None:
+def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul, apps: Consul) -> None:
     settings, before = stack.settings, stack.outputs()
     old = tokens_of(consul, before)
     agents, restarts = consul.uids(), consul.restarts()
@@ -184,7 +187,7 @@ def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul) -> None:
     with stack.configured(settings | {"metricsKeys": [2]}):
         assert "metricsKeys cannot change from [1] to [2]" in " ".join(stack.preview(check=False).split())
     started = time.monotonic()
-    with Load(consul, before["caCertificate"]) as load:
+    with unharmed(consul, apps), Load(consul, before["caCertificate"]) as load:
         # As another project does: it takes the new tokens after the first step.
         stack.configure(settings | {key: [2, 1] for key in rotated})
         stack.up()

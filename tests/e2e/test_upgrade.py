@@ -89,7 +89,7 @@ def test_one_update_replaces_nothing_and_loses_nothing(
             assert "domain cannot change" in stack.preview(check=False)
 
 
-def test_the_update_to_the_package_restarts_no_agent(cluster: LocalKubernetes, tmp_path: Path) -> None:
+def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalKubernetes, tmp_path: Path) -> None:
     add_growing_volumes(cluster, PRODUCTION["storageClass"], 512)
     before = extracted(NOT_INSTALLABLE, tmp_path / "before")
     stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
@@ -98,10 +98,17 @@ def test_the_update_to_the_package_restarts_no_agent(cluster: LocalKubernetes, t
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
         kept = {item["urn"] for item in stack.deployment()}
-        started = consul.uids()
-        with writes(stack, consul):
+        objects = _uids(consul)
+        with writes(stack, consul), consul.watched("server", 3) as missing:
             stack.project = PROJECT_DIR
             stack.up()
-        assert consul.uids() == started
+        assert max(missing) == 1
+        assert objects <= _uids(consul)
+        address = consul.kubectl("get", "service", "consul-client-0", "--output=jsonpath={.spec.clusterIP}")
+        assert consul.member("consul-client-0").address == address
         assert kept <= {item["urn"] for item in stack.deployment()}
         stack.preview("--expect-no-changes")
+
+
+def _uids(consul: Consul) -> set[str]:
+    return {item["metadata"]["uid"] for item in consul.objects("statefulsets,services,persistentvolumeclaims")}

@@ -28,7 +28,7 @@ OWN = {"components", *MAY_IMPORT["tools"], *MAY_IMPORT["plugin"], *MAY_IMPORT["p
 PARTS = [
     *("identity", "quorum", "image_references", "settings", "naming"),
     *("order", "changes", "cluster", "kubernetes", "trust", "storage"),
-    *("consul", "network", "agents", "jobs", "monitoring"),
+    *("consul", "network", "agents", "jobs", "monitoring", "applications"),
     *("outputs", "secret_settings", "checks", "component", "operations"),
 ]
 

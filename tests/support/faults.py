@@ -1,4 +1,4 @@
-"""Faults that hit a server that leads, or all servers, while a load runs: FAULTS."""
+"""Faults that hit a server that leads, all servers, or clients, while a load runs: FAULTS."""
 
 import json
 import time
@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Self
 
+from tests.support.applications import ABSENCE_SECONDS, instances
 from tests.support.consul import Consul, ready, server_names, wait_for
 from tests.support.stack import Stack
 from tools.devcluster import faults
@@ -63,13 +64,16 @@ class Scene:
 class Fault:
     """A fault. `goal` is the longest gap between two acknowledged writes, in seconds.
 
-    The `short` ones are in `make test`.
+    The `short` ones are in `make test`. `absence` is how long the catalog may lack an instance; with `hits_node`,
+    that on the leader's node does not count.
     """
 
     name: str
     goal: float
     cause: Callable[[Scene], object]
     short: bool = False
+    hits_node: bool = False
+    absence: float = ABSENCE_SECONDS
 
 
 def frozen(scene: Scene) -> None:
@@ -139,9 +143,9 @@ def every_node_powered_off(scene: Scene) -> None:
         scene.cluster.up()
 
 
-def killed(scene: Scene, *servers: str) -> None:
-    for server in servers or [scene.leader]:
-        faults.kill(scene.cluster, scene.consul.namespace, server, "consul")
+def killed(scene: Scene, *agents: str) -> None:
+    for agent in agents or [scene.leader]:
+        faults.kill(scene.cluster, scene.consul.namespace, agent, "consul")
 
 
 def ready_servers(consul: Consul) -> list[str]:
@@ -220,28 +224,40 @@ def deleted(*arguments: str) -> Callable[[Scene], object]:
     return lambda scene: scene.consul.kubectl("delete", "pod", scene.leader, "--wait=false", *arguments)
 
 
+def used_client(scene: Scene) -> str:
+    """Return a client that has an instance."""
+    return instances(scene.consul, "app")[0]["Node"]["Node"]
+
+
+def client_deleted(*arguments: str) -> Callable[[Scene], object]:
+    return lambda scene: scene.consul.kubectl("delete", "pod", used_client(scene), *arguments)
+
+
 # Faults that can also happen while servers restart: `make soak HOURS=n` causes them during changes.
 ANYTIME = [
     Fault("leader deleted in order", 0.5, deleted(), short=True),
-    Fault("leader deleted by force", 2.5, deleted("--force", "--grace-period=0"), short=True),
+    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), short=True),
     Fault("leader killed", 2.5, killed, short=True),
     Fault("leader out of memory", 2.5, lambda scene: faults.exhaust_memory(*scene.pod)),
     Fault("leader evicted", 0.5, evicted),
     Fault("leader frozen for 15 s", 3, frozen),
-    Fault("leader's node cut off for 25 s", 3, cut_off),
-    Fault("20 % loss at the leader's node for 20 s", 3, lossy),
-    Fault("leader's node powered off", 5, powered_off),
+    Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True),
+    Fault("20 % loss at the leader's node for 20 s", 3, lossy, hits_node=True),
+    Fault("leader's node powered off", 5, powered_off, hits_node=True),
     Fault("all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), short=True),
     Fault(
         "all servers deleted",
         10,
         lambda scene: scene.consul.kubectl("delete", "pod", *ready_servers(scene.consul), "--wait=false"),
     ),
-    Fault("every node powered off", 60, every_node_powered_off),
+    Fault("every node powered off", 60, every_node_powered_off, absence=60),
 ]
 
 FAULTS = [
     *ANYTIME,
+    Fault("client deleted in order", 0.5, client_deleted()),
+    Fault("client deleted by force", 0.5, client_deleted("--force", "--grace-period=0"), short=True),
+    Fault("client killed", 0.5, lambda scene: killed(scene, used_client(scene))),
     Fault("leader's disk full", 3, full_disk),
     Fault("each node drained in turn", 0.5, drained),
     Fault("rolling update", 0.5, rolled),

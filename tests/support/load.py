@@ -90,7 +90,7 @@ class Load:
         self._consul = consul
         self._trust = ssl.create_default_context(cadata=ca)
         self._stop = Event()
-        self._forwards: list[_Forward] = []
+        self._forwards: list[Forward] = []
         self._threads = [Thread(target=self._work, args=(worker,), daemon=True) for worker in range(WORKERS)]
         self._started = time.monotonic()
         self._unanswered_writes = 0
@@ -101,7 +101,7 @@ class Load:
         """Start the load, and return when the first write is acknowledged."""
         with ExitStack() as stack:
             stack.callback(self._join)
-            self._forwards += [stack.enter_context(_Forward(self._consul, name)) for name in sorted(client_names(3))]
+            self._forwards += [stack.enter_context(Forward(self._consul, name)) for name in sorted(client_names(3))]
             for thread in self._threads:
                 thread.start()
             wait_for("acknowledged write", lambda: any(call.acknowledged for call in list(self.history)), 30)
@@ -163,7 +163,7 @@ class Load:
             known = (key, call.Value, found) if found is not None else known
 
     def _run(
-        self, call: Call, index: int, clients: Sequence["_Forward"], connections: dict[int, HTTPSConnection]
+        self, call: Call, index: int, clients: Sequence["Forward"], connections: dict[int, HTTPSConnection]
     ) -> int | None:
         """Make a call through the first client that takes a connection, and add the call to the history.
 
@@ -198,7 +198,7 @@ class Load:
         return found
 
     def _connection(
-        self, clients: Sequence["_Forward"], connections: dict[int, HTTPSConnection]
+        self, clients: Sequence["Forward"], connections: dict[int, HTTPSConnection]
     ) -> HTTPSConnection | None:
         """Return an open connection to the first of the clients that takes one."""
         for port in (client.port for client in clients):
@@ -226,8 +226,8 @@ def _connect(connection: HTTPSConnection) -> None:
     connection.sock.settimeout(_TIMEOUT_SECONDS)
 
 
-class _Forward:
-    """A local port that leads to a client's API, also after its pod has restarted."""
+class Forward:
+    """A local port that leads to an agent's API, also after its pod has restarted."""
 
     def __init__(self, consul: Consul, client: str) -> None:
         self.port = 1

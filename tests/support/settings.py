@@ -27,6 +27,8 @@ E2E_DEVELOPMENT: dict[str, Any] = {
     "serviceTokens": ["web"],
 }
 
+# Not in E2E_DEVELOPMENT: old versions of this program and of Kubernetes cannot register pods.
+REGISTERING: dict[str, Any] = {"clientNamespaces": ["web", "net-web", "apps"], "registerPods": True}
 
 # What the owner of a cluster adds to its pods and to Consul's configuration.
 ADDITIONS: dict[str, Any] = {

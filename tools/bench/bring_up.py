@@ -41,7 +41,7 @@ def _measure(
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.15")
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview", "≤ 1.2")
-    rolled = Figure(f"{name}: rolling update, clientMinReadySeconds 0", aim="≤ 30 s")
+    rolled = Figure(f"{name}: rolling update", aim="≤ 40 s")
     destroy = Figure(f"{name}: destroy")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
@@ -56,7 +56,7 @@ def _measure(
         again.other.append(seconds(stack.preview))
         manifest = manifests(stack)
         objects.samples.append(len(manifest["items"]))
-        with stack.configured(settings | {"logLevel": "warn", "clientMinReadySeconds": 0}):
+        with stack.configured(settings | {"logLevel": "warn"}):
             rolled.samples.append(seconds(stack.up))
         stack.pulumi("state", "unprotect", "--all", "--yes")
         destroy.samples.append(seconds(lambda: stack.pulumi("destroy", "--yes", "--skip-preview")))

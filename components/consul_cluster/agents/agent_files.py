@@ -2,14 +2,14 @@
 
 Most are immutable and have generated names, so a change restarts only the pods that mount the object. The others have
 fixed names, and a change restarts no pod: the Secrets with certificates, which agents reload, the Secret with the
-gossip keys, which the health check changes in running agents, and the ConfigMaps that servers read when they start.
+gossip keys, which the health check changes in running agents, and the ConfigMaps that agents read when they start.
 """
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import pulumi
-from pulumi_kubernetes.core.v1 import ConfigMap, Secret
+from pulumi_kubernetes.core.v1 import ConfigMap, Secret, Service
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
@@ -126,9 +126,9 @@ def fill_secrets(
 def create_start_files(
     cluster: Cluster, services: Services, keys: Keys, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Create the objects that agents read only when they start: the gossip keys, and files that depend on the servers.
+    """Create the objects that agents read only when they start: the gossip keys, addresses, the number of servers.
 
-    They have fixed names: the pod templates then stay the same when the keys or the number of servers change, so no
+    They have fixed names: the pod templates then stay the same when the keys or the number of agents change, so no
     agent restarts. `opts` must make them depend on the pre-flight check: before it, a server that is to go still needs
     its address, and the members may lack the new primary key, so a new pod could not join.
     """
@@ -140,6 +140,11 @@ def create_start_files(
             f"{name}.json": _address_file(service.spec.cluster_ip) for name, service in services.by_server.items()
         },
     }
+    if cluster.settings.stable_clients:
+        data[naming.client_addresses] = {
+            f"{name}.json": _client_file(name, services.by_client.get(name))
+            for name in naming.client_pods(cluster.settings.client_replicas)
+        }
     if services.load_balanced:
         # Pulumi deletes it after the rolling update in which the servers stop using it.
         data[naming.load_balanced_addresses] = {
@@ -165,3 +170,11 @@ def mark_formed(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
 def _address_file(address: pulumi.Output[str]) -> pulumi.Output[str]:
     """Return the file that makes a server advertise an address, IPv4 or IPv6."""
     return address.apply(lambda known: agent_config.render(agent_config.address_config(known)))
+
+
+def _client_file(client: str, service: Service | None) -> pulumi.Input[str]:
+    """Return the file with a client's address and ID. A client without a Service advertises its pod's address."""
+    if service is None:
+        return agent_config.render({})
+    address: pulumi.Output[str] = service.spec.cluster_ip
+    return address.apply(lambda known: agent_config.render(agent_config.stable_client_config(client, known)))

@@ -88,6 +88,8 @@ _SCRAPE = {
     "prometheus.io/param_format": "prometheus",
 }
 
+_ADDRESS_MOUNT: VolumeMountArgsDict = {"name": "addresses", "mount_path": agent_config.ADDRESS_DIR, "read_only": True}
+
 _ZONE = "topology.kubernetes.io/zone"
 
 # With two nodes, one would hold two of three servers, and its failure would lose the quorum.
@@ -99,7 +101,8 @@ class Role:
     """What differs between the pods of servers and of clients.
 
     `component` is SERVER or CLIENT. `service` is the name of the StatefulSet, of its Service and of its ServiceAccount.
-    `advertise` is the argument that tells the agent its address. `every_node` is whether a DaemonSet runs the pods.
+    `addresses` is the ConfigMap with each agent's address; without it, an agent advertises that of its pod.
+    `every_node` is whether a DaemonSet runs the pods.
     """
 
     component: str
@@ -113,13 +116,12 @@ class Role:
     liveness: ProbeArgsDict
     ports: dict[str, ContainerPortArgsDict]
     data: VolumeMountArgsDict
-    advertise: str
+    addresses: str | None
     tls: VolumeArgsDict
     acl: Acl | None
     acl_file: str
     token_files: tuple[str, ...] = ()
     environment: dict[str, str] = field(default_factory=dict[str, str])
-    mounts: list[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
     projections: list[VolumeProjectionArgsDict] = field(default_factory=list[VolumeProjectionArgsDict])
     volumes: list[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     claims: list[PersistentVolumeClaimArgsDict] = field(default_factory=list[PersistentVolumeClaimArgsDict])
@@ -127,7 +129,6 @@ class Role:
     max_unavailable: str = ONE_AT_A_TIME
     lifecycle: LifecycleArgsDict = field(default_factory=LifecycleArgsDict)
     every_node: bool = False
-    load_balanced: bool = False
 
 
 def max_unavailable(role: Role) -> int | str:
@@ -184,7 +185,7 @@ def _container(settings: Settings, role: Role) -> ContainerArgsDict:
             f"-config-dir={agent_config.CONFIG_DIR}",
             "-bind=$(POD_IP)",
             "-client=127.0.0.1 $(POD_IP)",
-            role.advertise,
+            f"-config-file={agent_config.ADDRESS_DIR}/$(POD_NAME).json" if role.addresses else "-advertise=$(POD_IP)",
         ],
         "env": [
             {"name": "POD_NAME", "value_from": {"field_ref": {"field_path": "metadata.name"}}},
@@ -192,7 +193,7 @@ def _container(settings: Settings, role: Role) -> ContainerArgsDict:
             *variables(environment | settings.extra_environment),
         ],
         "ports": [
-            {"name": pod_port(name, load_balanced=role.load_balanced), **port}
+            {"name": pod_port(name, load_balanced=bool(settings.server_addresses)), **port}
             for name, port in (_PORTS | role.ports).items()
         ],
         # `consul-cluster status` shows the last line of the log of an agent that does not start.
@@ -208,7 +209,7 @@ def _container(settings: Settings, role: Role) -> ContainerArgsDict:
             GOSSIP_MOUNT,
             TLS_MOUNT,
             *token_mounts(role.acl),
-            *role.mounts,
+            *([_ADDRESS_MOUNT] if role.addresses else []),
             # Servers write a snapshot to /tmp before they send it.
             TEMPORARY_MOUNT,
             *extra_mounts(settings),
@@ -241,5 +242,6 @@ def _volumes(files: AgentFiles, role: Role) -> list[VolumeArgsDict]:
         role.tls,
         *token_volumes(role.acl, role.component, *role.token_files),
         {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}},
+        *([VolumeArgsDict(name=_ADDRESS_MOUNT["name"], config_map={"name": role.addresses})] if role.addresses else []),
         *role.volumes,
     ]

@@ -8,7 +8,7 @@ from typing import Any, cast
 import pulumi
 from pulumi_kubernetes.apps.v1 import DaemonSet, DaemonSetSpecArgsDict, StatefulSet, StatefulSetSpecArgsDict
 from pulumi_kubernetes.apps.v1.outputs import StatefulSetSpec
-from pulumi_kubernetes.core.v1 import ProbeArgsDict, VolumeMountArgsDict
+from pulumi_kubernetes.core.v1 import LifecycleArgsDict, ProbeArgsDict, VolumeMountArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents import SCRIPTS
@@ -53,8 +53,12 @@ _ALIVE_TIMEOUT_SECONDS = 5
 # Kubernetes creates this file anew with each container, https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
 _TERMINATION_LOG = "/dev/termination-log"
 
-# The container's command becomes the agent (start_server.sh).
-_AGENT_PID = "1"
+# A client that leaves takes its instances out of the catalog. Their sidecars look every 2 s, and need a moment to
+# register with another client (applications/README.md).
+_BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep", "5"]}}}
+
+# The container's command passes SIGTERM on to the agent (start_server.sh).
+_COMMAND_PID = "1"
 
 # 30 minutes at one probe a second: restart only a client that hangs, because it waits for the servers by itself
 # (start_client.sh). Kubernetes delays the restart of a container only if it was restarted within the last 10 minutes.
@@ -99,8 +103,6 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
     servers_url = agent_config.servers_url(naming)
     ca_file = f"{agent_config.TLS_DIR}/{agent_config.CA_CERTIFICATE}"
     data: VolumeMountArgsDict = {"name": storage.name, "mount_path": agent_config.DATA_DIR}
-    load_balanced = bool(settings.server_addresses)
-    addresses = naming.load_balanced_addresses if load_balanced else naming.addresses
     limits = (str(STOP_SECONDS), str(agent_config.election_seconds(settings)))
     servers = Role(
         component=SERVER,
@@ -119,15 +121,14 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         liveness={
             "exec_": {
                 "command": _shell(
-                    _ALIVE, "alive", agent_config.OWN_URL, agent_config.LOG_DIR, _TERMINATION_LOG, _AGENT_PID
+                    _ALIVE, "alive", agent_config.OWN_URL, agent_config.LOG_DIR, _TERMINATION_LOG, _COMMAND_PID
                 )
             },
             "timeout_seconds": _ALIVE_TIMEOUT_SECONDS,
         },
         ports={"rpc": {"container_port": agent_config.SERVER_RPC_PORT}},
         data={**data, "sub_path_expr": storage.sub_path} if storage.sub_path else data,
-        advertise=f"-config-file={agent_config.ADDRESS_DIR}/$(POD_NAME).json",
-        load_balanced=load_balanced,
+        addresses=naming.load_balanced_addresses if settings.server_addresses else naming.addresses,
         tls=tls_volume(files.server_secret, files.server_files),
         acl=acl,
         acl_file=agent_config.SERVER_ACL,
@@ -135,18 +136,17 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         environment={
             "SERVERS": servers_url,
             "CA_FILE": ca_file,
+            "CONSUL_OWN_URL": agent_config.OWN_URL,
             "VOTER_FILE": agent_config.VOTER_FILE,
             "NODE_ID_FILE": agent_config.NODE_ID_FILE,
             "FORMED_FILE": f"{agent_config.CONFIG_DIR}/{agent_config.FORMED_FILE}",
             **management_environment(acl),
             **_management_generation(settings, acl),
         },
-        mounts=[{"name": "addresses", "mount_path": agent_config.ADDRESS_DIR, "read_only": True}],
         projections=[
             {"config_map": {"name": naming.bootstrap}},
             {"config_map": {"name": naming.formed, "optional": True}},
         ],
-        volumes=[{"name": "addresses", "config_map": {"name": addresses}}],
         claims=[storage.claim],
         lifecycle={"pre_stop": {"exec_": {"command": _shell(_STOP, "stop", *limits, agent_config.OWN_URL)}}},
     )
@@ -162,7 +162,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         liveness=CLIENT_ANSWERS,
         ports={},
         data={"name": "data", "mount_path": agent_config.DATA_DIR},
-        advertise="-advertise=$(POD_IP)",
+        addresses=naming.client_addresses if settings.stable_clients else None,
         tls=tls_volume(files.client_secret, files.client_files),
         acl=acl,
         acl_file=agent_config.CLIENT_ACL,
@@ -176,6 +176,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         volumes=[{"name": "data", "empty_dir": {}}],
         min_ready_seconds=settings.client_min_ready_seconds,
         max_unavailable=settings.client_max_unavailable,
+        lifecycle={} if settings.stable_clients else _BEFORE_LEAVING,
         every_node=settings.client_kind == DAEMON_SET,
     )
     clients_spec = daemon_set_spec(cluster, files, clients) if clients.every_node else _spec(cluster, files, clients)

@@ -52,11 +52,12 @@ def objects_in(state: State, kind: str, name: str, namespace: str) -> Iterator[d
 
 
 def advertised(state: State, config_map: str, namespace: str) -> dict[str, str]:
-    """Return the addresses in a ConfigMap with files for servers, by the server's name."""
+    """Return the addresses in a ConfigMap with files for agents, by the agent's name."""
     for outputs in objects_in(state, "kubernetes:core/v1:ConfigMap", config_map, namespace):
         files: dict[str, str] = outputs.get("data") or {}
         try:
-            return {file.removesuffix(".json"): json.loads(files[file])["advertise_addr"] for file in files}
+            configs = {file.removesuffix(".json"): json.loads(text) for file, text in files.items()}
+            return {agent: config["advertise_addr"] for agent, config in configs.items() if config}
         except (KeyError, TypeError, ValueError):
             # Somebody has changed the ConfigMap. This update restores it.
             return {}

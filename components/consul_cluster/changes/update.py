@@ -58,7 +58,7 @@ class Update:
     enlarged_class: str = ""
     """The StorageClass whose volumes become larger, if the program can ask Kubernetes whether they may."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str])
-    """The addresses that the last update told the servers to advertise, by the server's name."""
+    """The addresses that the last update told the agents to advertise, by the agent's name."""
     load_balanced: Mapping[str, str] = field(default_factory=dict[str, str])
     """The addresses of load balancers that servers may advertise, by the server's name."""
     has_namespace: bool = False
@@ -154,7 +154,10 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         accessors=frozenset([*before.get(ACCESSORS, ()), *before.get(REVOKED_ACCESSORS, ())]),
         keeps_tokens=settings.allow_degraded and bool(confirmed.get("aclEnabled")),
         enlarged_class=settings.storage_class if connected and healthy and _grows(before, settings) else "",
-        addresses=advertised(state, naming.addresses, namespace),
+        addresses={
+            **advertised(state, naming.addresses, namespace),
+            **advertised(state, naming.client_addresses, namespace),
+        },
         # An update creates this ConfigMap before servers move to the load balancers, and deletes it after all have
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),

@@ -103,7 +103,9 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     # A client needs `agent` to make its own agent join the servers (start_client.sh).
     yield Token(CLIENT, agents, f"{_READ_CATALOG}node_prefix {write_clients}agent_prefix {write_clients}")
     yield Token(DNS, agents, _READ_CATALOG)
-    yield Token(HEALTH, agents, f'node_prefix {_READ}agent_prefix {_READ}operator = "write"\nkeyring = "write"\n')
+    # The health check deletes removed clients from the catalog.
+    nodes = f"node_prefix {_READ}node_prefix {write_clients}"
+    yield Token(HEALTH, agents, f'{nodes}agent_prefix {_READ}operator = "write"\nkeyring = "write"\n')
     if settings.snapshot_schedule:
         # A snapshot contains all tokens, so Consul gives it only to a token that may change them:
         # https://developer.hashicorp.com/consul/api-docs/snapshot#generate-snapshot

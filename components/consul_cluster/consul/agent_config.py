@@ -4,6 +4,7 @@ The keys are documented at https://developer.hashicorp.com/consul/docs/agent/con
 """
 
 import json
+import uuid
 from collections.abc import Mapping
 from typing import Any
 
@@ -32,6 +33,12 @@ MAX_CONNECTIONS = 200
 # that a dead leader does not answer.
 _ELECTION_SECONDS = 15
 _ELECTION_SECONDS_PER_MULTIPLIER = 4
+
+# How long a member of a small cluster may be away: suspicionTimeout in hashicorp/memberlist's util.go.
+_SUSPICION_SECONDS = 30
+
+# More than the 7 s for which a server holds a call during an election (rpc_hold_timeout). Blocking queries are exempt.
+_RPC_TIMEOUT_SECONDS = 8
 
 # At least twice Prometheus' scrape interval: https://developer.hashicorp.com/consul/docs/agent/config/config-files#telemetry-prometheus_retention_time
 METRICS_RETENTION = "5m"
@@ -149,8 +156,31 @@ def bootstrap_config(settings: Settings) -> dict[str, Any]:
 
 
 def address_config(address: str) -> dict[str, Any]:
-    """Return the file with a server's address: that of its Service, which stays when the pod gets another address."""
+    """Return the file with an agent's address: that of its Service, which stays when the pod gets another address."""
     return {"advertise_addr": address}
+
+
+def stable_client_config(client: str, address: str) -> dict[str, Any]:
+    """Return the file with which a client's new pod is the same member as the old one; `address` is its Service's.
+
+    The ID depends on the address, because a restore recognizes the agents of another cluster by their IDs.
+    """
+    node_id = uuid.uuid5(uuid.NAMESPACE_URL, f"{client}/{address}")
+    return address_config(address) | {"node_id": str(node_id), "leave_on_terminate": False}
+
+
+def restart_config(settings: Settings) -> dict[str, Any]:
+    """Return what gives a client time to restart before it is found dead. The cluster's owner may set other values.
+
+    Gossip is as patient with servers, so an agent must find out by itself that its server does not answer:
+    docs/adr/0037-clients-keep-their-identity.md.
+    """
+    if not settings.stable_clients:
+        return {}
+    return {
+        "gossip_lan": {"suspicion_mult": _SUSPICION_SECONDS},
+        "limits": {"rpc_client_timeout": f"{_RPC_TIMEOUT_SECONDS}s"},
+    }
 
 
 # Consul's keys for metrics_sinks.

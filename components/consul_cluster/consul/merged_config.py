@@ -6,7 +6,7 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE, client_config, server_config
+from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE, client_config, restart_config, server_config
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 from consul_cluster.settings.problems import NOT_SHOWN
@@ -36,9 +36,10 @@ _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.
 
 def agent_configs(naming: Naming, settings: Settings) -> dict[str, dict[str, Any]]:
     """Return the configuration of the servers and of the clients, by the name of its file."""
+    servers, defaults = naming.host(naming.name), restart_config(settings)
     return {
-        SERVER_FILE: _merged(server_config(settings, naming.host(naming.name)), settings.server_config),
-        CLIENT_FILE: _merged(client_config(settings, naming.host(naming.name)), settings.client_config),
+        SERVER_FILE: _merged(_merged(defaults, server_config(settings, servers)), settings.server_config),
+        CLIENT_FILE: _merged(_merged(defaults, client_config(settings, servers)), settings.client_config),
     }
 
 

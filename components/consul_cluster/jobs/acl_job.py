@@ -13,6 +13,7 @@ from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
+from consul_cluster.identity import AGENT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
@@ -38,17 +39,21 @@ def create_acl_job(
     """
     if acl is None:
         return []
+    settings = cluster.settings
     environment: dict[str, pulumi.Input[str]] = {
         "ACL_DIR": ACL_DIR,
         "MANAGEMENT_DIR": MANAGEMENT_DIR,
         "CONSUL_HTTP_ADDR": servers_url(cluster.naming),
         "INITIAL_MANAGEMENT": INITIAL_MANAGEMENT,
         "PREFLIGHT": known_after(after, run_of(preflight)),
-        "LOGINS": " ".join(login_methods(cluster.settings.service_logins)),
+        "LOGINS": " ".join(login_methods(settings.service_logins)),
+        # Separate from LOGINS, because a variable has at most 128 KiB.
+        "LOGIN_NAMESPACES": " ".join(settings.login_namespaces),
+        "RESERVED_NAMES": "|".join([AGENT, cluster.naming.login, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }
     secrets = {"tokens": acl.job}
-    if cluster.settings.service_logins:
+    if settings.has_logins:
         secrets["reviewer"] = reviewer = create_reviewer(cluster, opts)
         # Consul keeps a copy of the Secret, which changes if Kubernetes gets another CA.
         environment["REVIEWER"] = pulumi.Output.unsecret(

@@ -39,6 +39,8 @@ def create_health_check(
     the Job changes the agents' gossip keys, if they are not those declared. A new certificate or key, a run of the
     pre-flight check, or a changed `revision`, the hash of the agents' specs, runs the Job again. `certificates` are
     those that this program signs. `opts` must make the Job depend on the agents.
+
+    The Job also makes removed clients leave the cluster.
     """
     naming, settings = cluster.naming, cluster.settings
     servers = naming.server_pods(settings.server_replicas)

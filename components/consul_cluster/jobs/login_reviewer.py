@@ -36,7 +36,8 @@ def create_reviewer(cluster: Cluster, opts: pulumi.ResourceOptions) -> Secret:
             {
                 "api_groups": [""],
                 "resources": ["serviceaccounts"],
-                "resource_names": sorted({entry.partition("/")[2] for entry in settings.service_logins}),
+                # An empty list allows every name.
+                "resource_names": [] if settings.login_namespaces else settings.login_services,
                 "verbs": ["get"],
             },
         ],

@@ -18,7 +18,7 @@ from consul_cluster.settings import ResourceAmounts, Resources, Settings, Tolera
 
 # A user ID above 10000 collides with no user of the node (checkov CKV_K8S_40). The pod can run without the image's own
 # user, 100, because its files belong to the pod's group.
-_USER = 10100
+USER = 10100
 _GROUP = 10100
 
 # https://kubernetes.io/docs/concepts/security/pod-security-standards/#restricted
@@ -27,7 +27,7 @@ _POD_SECURITY: PodSecurityContextArgsDict = {
     "fs_group_change_policy": "OnRootMismatch",
     "seccomp_profile": {"type": "RuntimeDefault"},
 }
-_OWN_USER: PodSecurityContextArgsDict = {"run_as_user": _USER, "run_as_group": _GROUP, "fs_group": _GROUP}
+_OWN_USER: PodSecurityContextArgsDict = {"run_as_user": USER, "run_as_group": _GROUP, "fs_group": _GROUP}
 CONTAINER_SECURITY: SecurityContextArgsDict = {
     "allow_privilege_escalation": False,
     "read_only_root_filesystem": True,

@@ -118,7 +118,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
         yield [*_namespaces([settings.monitoring_namespace]), *nodes], servers + clients, _tcp(HTTPS_PORT)
     if settings.ingress_enabled:
         yield [*_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, _tcp(HTTPS_PORT)
-    if settings.service_logins:
+    if settings.has_logins:
         # The API server is no pod, and its address depends on the platform.
         yield servers, _ANYBODY, _KUBERNETES_API
     if settings.ui_metrics_url:

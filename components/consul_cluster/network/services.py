@@ -22,18 +22,24 @@ _API_PORTS: list[ServicePortArgsDict] = [
     {"name": "grpc-tls", "port": GRPC_TLS_PORT},
 ]
 
-# By name, the ports at which other agents call a server.
-_MEMBER_PORTS: dict[str, ServicePortArgsDict] = {
-    "rpc": {"port": SERVER_RPC_PORT},
+# By name, the ports at which other agents call a client, and a server.
+_GOSSIP_PORTS: dict[str, ServicePortArgsDict] = {
     "serf-lan": {"port": SERF_LAN_PORT},
     "serf-lan-udp": {"port": SERF_LAN_PORT, "protocol": "UDP"},
 }
+_MEMBER_PORTS: dict[str, ServicePortArgsDict] = {"rpc": {"port": SERVER_RPC_PORT}, **_GOSSIP_PORTS}
+
+# Some clusters have only a few hundred addresses for Services. Further clients advertise the address of their pod.
+_MOST_CLIENT_SERVICES = 100
+
+# How long a caller keeps its client after its last new connection: the most that Kubernetes allows.
+_AFFINITY_SECONDS = 86400
 
 
 def pod_port(name: str, *, load_balanced: bool) -> str:
-    """Return the name that a port of a server has in its pod.
+    """Return the name that a port of an agent has in its pod.
 
-    The ports for other agents have other names if the server advertises a load balancer's address. Each Service finds
+    The ports for other agents have other names if servers advertise load balancers' addresses. Each Service finds
     ports by name, so only the advertised address answers. If the old address still answered, the other agents would not
     accept the new one: docs/adr/0034-port-names-tie-a-server-to-one-address.md.
     """
@@ -46,23 +52,26 @@ class Services:
 
     With a DaemonSet, `clients` has one address too, which leads to the client on the caller's node.
     `by_server` has one Service for each server, by the server's name. A server advertises the address of its Service.
-    With `serverAddresses`, it advertises that of its Service in `load_balanced`.
+    With `serverAddresses`, it advertises that of its Service in `load_balanced`. `by_client` is the same for clients
+    that keep their address. `client_api` leads each caller to one client.
     """
 
     servers: Service
     clients: Service
     by_server: Mapping[str, Service]
+    by_client: Mapping[str, Service]
+    client_api: Service
     load_balanced: Mapping[str, Service]
     ui: Service
     dns: Service
 
 
 def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
-    """Create the Services of a cluster: one for each server, and four for groups of agents.
+    """Create the Services of a cluster: one for each agent that keeps its address, and five for groups of agents.
 
     `pulumi up` need not wait for their endpoints: the health check waits for the agents.
     """
-    naming = cluster.naming
+    naming, settings = cluster.naming, cluster.settings
     servers = Service(
         naming.name,
         metadata=_metadata(cluster, naming.name, SERVER),
@@ -75,22 +84,11 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         },
         opts=opts,
     )
-    # Kubernetes assigns the address. A Service that somebody has deleted gets its old one back, because Raft and gossip
-    # know the server by it.
-    keep_address = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.clusterIP"]))
-    by_server: dict[str, Service] = {}
-    for server in naming.server_pods(cluster.settings.server_replicas):
-        spec: ServiceSpecArgsDict = {
-            "publish_not_ready_addresses": True,
-            "ports": [*_API_PORTS, *_named_ports(load_balanced=False)],
-            "selector": _pod_of(cluster, server),
-        }
-        if address := cluster.update.addresses.get(server):
-            spec["cluster_ip"] = address
-        metadata = _metadata(cluster, server, SERVER, SKIP_AWAIT | SELECTOR_WAIVER)
-        by_server[server] = Service(server, metadata=metadata, spec=spec, opts=keep_address)
+    by_server = {pod: _create_own(cluster, SERVER, pod, opts) for pod in naming.server_pods(settings.server_replicas)}
+    stable = min(settings.client_replicas, _MOST_CLIENT_SERVICES) if settings.stable_clients else 0
+    by_client = {pod: _create_own(cluster, CLIENT, pod, opts) for pod in naming.client_pods(stable)}
     to_clients: ServiceSpecArgsDict = {"selector": naming.labels(CLIENT), "ports": _API_PORTS}
-    every_node = cluster.settings.client_kind == DAEMON_SET
+    every_node = settings.client_kind == DAEMON_SET
     if every_node:
         to_clients["internal_traffic_policy"] = "Local"
     else:
@@ -122,7 +120,40 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         },
         opts=opts,
     )
-    return Services(servers, clients, by_server, _create_load_balanced(cluster, opts), ui, dns)
+    client_api = _create_client_api(cluster, opts)
+    return Services(servers, clients, by_server, by_client, client_api, _create_load_balanced(cluster, opts), ui, dns)
+
+
+def _create_own(cluster: Cluster, component: str, pod: str, opts: pulumi.ResourceOptions) -> Service:
+    """Create the Service whose address an agent advertises."""
+    ports = _MEMBER_PORTS if component == SERVER else _GOSSIP_PORTS
+    spec: ServiceSpecArgsDict = {
+        "publish_not_ready_addresses": True,
+        "ports": [*_API_PORTS, *_named_ports(ports, load_balanced=False)],
+        "selector": _pod_of(cluster, component, pod),
+    }
+    # Kubernetes assigns the address. A Service that somebody has deleted gets its old one back, because Raft and gossip
+    # know the agent by it.
+    if address := cluster.update.addresses.get(pod):
+        spec["cluster_ip"] = address
+    opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.clusterIP"]))
+    return Service(pod, metadata=_metadata(cluster, pod, component, SKIP_AWAIT | SELECTOR_WAIVER), spec=spec, opts=opts)
+
+
+def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
+    """Create the Service that leads each caller to one client: only that client knows what the caller registers."""
+    naming, settings = cluster.naming, cluster.settings
+    spec: ServiceSpecArgsDict = {
+        "selector": naming.labels(CLIENT),
+        "ports": _API_PORTS,
+        "session_affinity": "ClientIP",
+        "session_affinity_config": {"client_ip": {"timeout_seconds": _AFFINITY_SECONDS}},
+    }
+    # PreferSameNode needs Kubernetes 1.34; registerPods implies 1.36.
+    if settings.client_kind == DAEMON_SET and settings.register_pods:
+        spec["traffic_distribution"] = "PreferSameNode"
+    metadata = _metadata(cluster, naming.client_api, CLIENT, SKIP_AWAIT)
+    return Service(naming.client_api, metadata=metadata, spec=spec, opts=opts)
 
 
 def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dict[str, Service]:
@@ -140,24 +171,24 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
                 # Keep the caller's address, which the NetworkPolicies check.
                 "external_traffic_policy": "Local",
                 "publish_not_ready_addresses": True,
-                "selector": _pod_of(cluster, server),
-                "ports": _named_ports(load_balanced=True),
+                "selector": _pod_of(cluster, SERVER, server),
+                "ports": _named_ports(_MEMBER_PORTS, load_balanced=True),
             },
             opts=opts,
         )
     return services
 
 
-def _named_ports(*, load_balanced: bool) -> list[ServicePortArgsDict]:
+def _named_ports(ports: Mapping[str, ServicePortArgsDict], *, load_balanced: bool) -> list[ServicePortArgsDict]:
     """Return the ports for other agents, which a Service finds in the pod by their names."""
     return [
         {"name": name, **port, "target_port": pod_port(name, load_balanced=load_balanced)}
-        for name, port in _MEMBER_PORTS.items()
+        for name, port in ports.items()
     ]
 
 
-def _pod_of(cluster: Cluster, server: str) -> dict[str, str]:
-    return cluster.naming.labels(SERVER) | {POD_NAME_LABEL: server}
+def _pod_of(cluster: Cluster, component: str, pod: str) -> dict[str, str]:
+    return cluster.naming.labels(component) | {POD_NAME_LABEL: pod}
 
 
 def _metadata(

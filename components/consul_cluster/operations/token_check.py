@@ -40,6 +40,8 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
 def _login_problems(cluster: RecordedCluster, server: Server) -> Iterator[str]:
     """Yield what is wrong with the auth methods with which pods log in."""
     declared = {*login_methods(cluster.settings.get("serviceLogins", ()))}
+    if cluster.settings.get("registerPods"):
+        declared |= {*cluster.settings["clientNamespaces"]}
     existing = {
         method["Name"] for method in server.call("acl/auth-methods") if method["Description"] == LOGIN_DESCRIPTION
     }

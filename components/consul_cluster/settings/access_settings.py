@@ -80,8 +80,34 @@ class AccessSettings(Topic):
             change=Change("in place, restarts no pod; removing an entry revokes the tokens that its pods have"),
         ),
     ] = ()
+    register_pods: Annotated[
+        bool,
+        Setting(
+            purpose="Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of "
+            "the service with the name of their ServiceAccount. Needs Kubernetes 1.36",
+            allowed="true or false; true only with clientNamespaces and a client",
+            change=Change("in place, for pods that are created afterwards; `false` revokes the tokens that pods have"),
+        ),
+    ] = False
+
+    @property
+    def login_namespaces(self) -> tuple[str, ...]:
+        """Return the namespaces whose ServiceAccounts may log in without an entry in `service_logins`."""
+        return self.client_namespaces if self.register_pods and self.acl_enabled else ()
+
+    @property
+    def has_logins(self) -> bool:
+        """Return whether any pod may log in."""
+        return bool(self.service_logins or self.login_namespaces)
+
+    @property
+    def login_services(self) -> list[str]:
+        """Return the names of the ServiceAccounts in `service_logins`, sorted. Only the listed ones get these names."""
+        return sorted({entry.partition("/")[2] for entry in self.service_logins})
 
     def _conflicts(self) -> Iterator[Conflict]:
+        if self.register_pods and not self.client_namespaces:
+            yield Conflict(["register_pods"], "add the namespaces of the pods to clientNamespaces")
         if self.production and not self.acl_enabled:
             yield Conflict(["acl_enabled"])
         for name in ("service_tokens", "service_logins"):

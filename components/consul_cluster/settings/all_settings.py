@@ -10,6 +10,7 @@ from typing import Self
 
 from pydantic import model_validator
 
+from consul_cluster.identity import DAEMON_SET
 from consul_cluster.settings.access_settings import AccessSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings
@@ -50,6 +51,14 @@ class Settings(
 ):
     """A stack's settings."""
 
+    @property
+    def stable_clients(self) -> bool:
+        """Return whether clients keep their address and stay members when they restart, by a Service for each.
+
+        The pods of a DaemonSet have no names that stay, and agents outside Kubernetes cannot reach a ClusterIP.
+        """
+        return self.client_kind != DAEMON_SET and not self.server_addresses
+
     def _conflicts(self) -> Iterator[Conflict]:
         for topic in _TOPICS:
             yield from topic._conflicts(self)
@@ -62,6 +71,8 @@ class Settings(
         elif self.ingress_enabled and self.issuer and not self.ingress_tls_secret:
             reason = "the Ingress needs a certificate: an issuer in caIssuers signs only for agents"
             yield Conflict(["ingress_tls_secret"], reason)
+        if self.register_pods and self.client_kind != DAEMON_SET and not self.client_replicas:
+            yield Conflict(["register_pods", "client_replicas"], "pods register with a client: raise clientReplicas")
         addresses, outside = self.server_addresses, self.outside_agents
         if 0 < len(addresses) < self.server_replicas:
             reason = f"serverAddresses has {len(addresses)} addresses for serverReplicas = {self.server_replicas}"

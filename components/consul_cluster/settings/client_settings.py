@@ -36,7 +36,11 @@ class ClientSettings(Topic):
             purpose="How Kubernetes runs the clients. A StatefulSet runs `clientReplicas` of them. A DaemonSet runs "
             "one on every node, and ignores `clientReplicas`",
             allowed="StatefulSet or DaemonSet",
-            change=Change("replaces all clients at once; in production, first remove their protection"),
+            change=Change(
+                "rolling update of the servers, then replaces all clients at once; in production, first remove their "
+                "protection",
+                restarts_servers=True,
+            ),
         ),
     ] = "StatefulSet"
     client_max_unavailable: Annotated[
@@ -52,12 +56,12 @@ class ClientSettings(Topic):
     client_min_ready_seconds: Annotated[
         Seconds,
         Setting(
-            purpose="How long a client must be ready before a rolling update restarts the next one. A client that "
-            "restarts loses the services registered with it, and their owners need time to register them again",
+            purpose="How long a client must be ready before a rolling update restarts the next one. Set it if "
+            "programs register themselves, and need time to do so again after their client has restarted",
             allowed="seconds, from 0 to 3600",
             change=Change("in place, restarts no pod"),
         ),
-    ] = 10
+    ] = 0
     client_resources: Annotated[
         Resources,
         Setting(

@@ -109,7 +109,7 @@ def test_most_of_what_pods_mount_is_immutable_and_named_by_pulumi() -> None:
     for changed_in_place in ("consul", "consul-client", "consul-gossip", "consul-agent-acl"):
         assert mounted.pop(changed_in_place)["metadata"]["name"] == changed_in_place
     mounted |= recorder.of_kind("ConfigMap")
-    for read_at_start in ("consul-bootstrap", "consul-addresses", "consul-formed"):
+    for read_at_start in ("consul-bootstrap", "consul-addresses", "consul-client-addresses", "consul-formed"):
         assert mounted.pop(read_at_start)["metadata"]["name"] == read_at_start
     assert len(mounted) == 4
     for inputs in mounted.values():
@@ -276,7 +276,7 @@ def test_without_acls_there_is_no_token() -> None:
     assert recorder.outputs["serviceTokens"] == {}
     spec = pod(recorder, "consul")
     # The scripts handle both cases.
-    del spec["containers"][0]["lifecycle"], spec["containers"][0]["startupProbe"]
+    del spec["containers"][0]["lifecycle"], spec["containers"][0]["startupProbe"], spec["containers"][0]["command"]
     assert "token" not in json.dumps(spec).lower().replace("automountserviceaccounttoken", "")
     assert set(recorder.of_kind("Job")) == {"consul-health", "consul-preflight"}
 

@@ -1,7 +1,7 @@
 # Liveness probe of a server: succeed if the agent answers at the URL $1, and its Raft log in the directory $2 needs no
 # restart (agents/README.md, Full disk). A new file of the log has 64 MiB, and its first entry writes the header.
 # Only a file that this agent has created counts: Kubernetes creates $3 with the container, and a new file changes $2.
-# The agent is the process $4.
+# SIGTERM to the process $4 stops the agent.
 set -u
 curl --silent --fail --max-time 4 --output /dev/null "$1/v1/status/leader" || { echo "The agent does not answer"; exit 1; }
 [ "$2" -nt "$3" ] || exit 0

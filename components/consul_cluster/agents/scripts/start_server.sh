@@ -4,13 +4,27 @@
 # keyring.sh comes before this file.
 set -u
 leader() { curl --silent --fail --max-time 3 --cacert "$CA_FILE" "$SERVERS/v1/status/leader" | grep -q ':'; }
+token() { [ -z "${MANAGEMENT_TOKEN_FILE-}" ] || printf 'X-Consul-Token: %s\n' "$(cat "$MANAGEMENT_TOKEN_FILE")"; }
+call() { token | curl --silent --fail --max-time 1 --cacert "$CA_FILE" --header @- "$@"; }
+
+# A server without data has a new ID. The catalog accepts it only after gossip has found the old server dead.
+name_is_taken() { call "$SERVERS/v1/health/node/$POD_NAME?filter=CheckID==serfHealth" | grep -q '"Status":"passing"'; }
+
+# A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
+stop() {
+    if call "$CONSUL_OWN_URL/v1/agent/self" | grep -q '"leader":"true"'; then
+        call --request POST --output /dev/null "$CONSUL_OWN_URL/v1/operator/raft/transfer-leader"
+    fi
+    kill "$agent"
+}
 
 trap 'exit 143' TERM
 silent_until=0
-while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && ! leader; do
+while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && { ! leader || name_is_taken; }; do
     now=$(date +%s)
     if [ "$now" -ge "$silent_until" ]; then
-        echo "This server has no data, and starts when the others have a leader. See docs/operations.md, Replace a lost node."
+        echo "This server has no data. It starts when the others have a leader and have marked its old pod as failed." \
+            "See docs/operations.md, Replace a lost node."
         silent_until=$((now + 30))
     fi
     # In the background, because a shell handles a signal only between two foreground commands.
@@ -18,4 +32,10 @@ while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && ! leader; do
     wait $!
 done
 copy_keyring || exit
-exec consul agent "$@"
+consul agent "$@" &
+agent=$!
+trap stop TERM INT
+trap 'kill -HUP "$agent"' HUP
+# A signal ends `wait`, although the agent still runs.
+while wait "$agent"; code=$?; kill -0 "$agent" 2>/dev/null; do :; done
+exit "$code"

@@ -9,6 +9,13 @@ own_url=$3
 
 # Needs no token: without a leader, a server that has restarted may not know it.
 answers() { curl --silent --max-time 5 --output /dev/null "$own_url/v1/status/leader"; }
+# `answering LINES`: print the lines of the servers that answer at their Service. Autopilot takes a dead server for healthy
+# until gossip finds it dead. No secret is sent, and certificates may have expired.
+answering() {
+    echo "$1" | while read -r name rest; do
+        curl --silent --insecure --max-time 2 --output /dev/null "https://$name.${SERVERS#*.}/" && echo "$name $rest" &
+    done
+}
 # Autopilot may not know a new leader for 2 s.
 leads() { timeout 5 consul info | grep -q 'leader = true'; }
 hand_over() {
@@ -23,7 +30,7 @@ while [ "$now" -lt "$deadline" ]; do
     if found=$(servers); then
         elected_by=$((now + $2))
         count=$(voters "$found")
-        others=$(healthy "$(echo "$found" | grep -v "^$POD_NAME ")")
+        others=$(healthy "$(answering "$(echo "$found" | grep -v "^$POD_NAME ")")")
         # If a server without a vote only stopped, clients would call it until gossip finds it dead, for up to 10 s a call.
         ! echo "$found" | grep -q "^$POD_NAME non-voter " || exec timeout 15 consul leave
         echo "$found" | grep -Eq "^$POD_NAME (leader|voter) " && [ "$count" -gt 1 ] || exit 0

@@ -1,5 +1,6 @@
-# Make Consul's auth methods, with which pods log in: those in $LOGINS. Each is named NAMESPACE_ACCOUNT after the only
-# ServiceAccount that it accepts. apply_acls.sh calls `make_logins`, which is idempotent.
+# Make Consul's auth methods, with which pods log in. Those in $LOGINS are named NAMESPACE_ACCOUNT after the only
+# ServiceAccount that they accept. Those in $LOGIN_NAMESPACES accept every ServiceAccount of the namespace with their name,
+# except $RESERVED_NAMES. apply_acls.sh calls `make_logins`, which is idempotent.
 
 # Delete the auth methods that this Job has created and the stack no longer declares, and create or update the others. If Consul
 # deletes an auth method, it also deletes the tokens that pods got by it.
@@ -8,26 +9,32 @@ make_logins() {
     echo "$existing" | while read -r key value; do
         case "$key$value" in
         "Description:$LOGIN_DESCRIPTION")
-            case " $LOGINS " in *" $method "*) continue ;; esac
+            case " $LOGINS $LOGIN_NAMESPACES " in *" $method "*) continue ;; esac
             consul acl auth-method delete -name="$method" || return
             ;;
         *:) method=${key%:} ;;
         esac
     done || return
     for method in $LOGINS; do
-        make_login "$method" || return
+        make_login "$method" "${method%_*}" "serviceaccount.name==\"${method#*_}\"" || return
     done
-    [ -z "$LOGINS" ] || reach_kubernetes "$method"
+    # An annotation of the ServiceAccount may give it any name, which Consul turns into lower case after the selector.
+    allowed='serviceaccount.name matches "^[a-z0-9-]+$"'
+    allowed="$allowed and serviceaccount.name not matches \"^($RESERVED_NAMES|.*-sidecar-proxy)$\""
+    for method in $LOGIN_NAMESPACES; do
+        make_login "$method" "$method" "$allowed" || return
+    done
+    [ -z "$LOGINS$LOGIN_NAMESPACES" ] || reach_kubernetes "$method"
 }
 
-# A login gets the service identity with the name of its ServiceAccount.
+# `make_login METHOD NAMESPACE SELECTOR`: a login gets the service identity with the name of its ServiceAccount.
 make_login() {
     # `put` needs its standard input for the management token.
     auth_method | put "auth-method/$1" /dev/fd/3 3<&0 || return
     rules=$(consul acl binding-rule list -method="$1") || return
-    [ -z "$rules" ] || return 0
-    consul acl binding-rule create -method="$1" -bind-type=service -bind-name="${1#*_}" \
-        -selector="serviceaccount.namespace==\"${1%_*}\" and serviceaccount.name==\"${1#*_}\""
+    if [ -z "$rules" ]; then action="create -method=$1"; else action="update -id=${rules%%:*}"; fi
+    consul acl binding-rule $action -bind-type=service -bind-name='${serviceaccount.name}' \
+        -selector="serviceaccount.namespace==\"$2\" and $3"
 }
 
 # Print an auth method. The leader asks Kubernetes' API who a pod is, with the token in $ACL_DIR/reviewer.
@@ -38,9 +45,12 @@ auth_method() {
 }
 
 # Fail unless the leader can ask Kubernetes' API. To see this, log in with the leader's own token: Kubernetes knows its
-# ServiceAccount, but does not let Consul read it.
+# ServiceAccount, but does not let Consul read it, or no binding rule accepts it.
 reach_kubernetes() {
     answer=$(CONSUL_HTTP_TOKEN_FILE='' timeout 10 consul login -method="$1" -token-sink-file=/dev/null \
         -bearer-token-file="$ACL_DIR/reviewer/token" 2>&1)
-    case $answer in *"annotation lookup failed"*) ;; *) echo "No pod can log in: $answer"; return 1 ;; esac
+    case $answer in
+    *"annotation lookup failed"* | *"Permission denied"*) ;;
+    *) echo "No pod can log in: $answer"; return 1 ;;
+    esac
 }

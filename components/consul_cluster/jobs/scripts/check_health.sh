@@ -13,6 +13,21 @@ declared() {
 # `only_alive`: print TYPE:NAME of each member that is alive in the output of `consul members`.
 only_alive() { while read -r name _ status type _; do [ "$status" != alive ] || echo "$type:$name"; done; }
 
+# `dismiss_clients MEMBERS`: make the stopped clients of a StatefulSet leave that are no longer declared. Such a client
+# does not know whether it comes back. Gossip would take half a minute, so also delete it from the catalog.
+dismiss_clients() {
+    echo "$1" | grep -E "^${CLIENT_SERVICE%%.*}-[0-9]{1,4} .* (alive|failed) " | while read -r name address _; do
+        [ "${name##*-}" -ge "$CLIENTS" ] || continue
+        ! call "https://$CLIENT_SERVICE:$HTTPS_PORT/" --connect-to "::${address%:*}:" 2>/dev/null || continue
+        call "$CONSUL_HTTP_ADDR/v1/catalog/deregister" --request PUT --data "{\"Node\":\"$name\"}" 2>&1 &&
+            consul force-leave "$name" 2>&1
+    done
+}
+call() {
+    printf 'X-Consul-Token: %s\n' "$(cat "${CONSUL_HTTP_TOKEN_FILE:-/dev/null}")" |
+        curl --silent --show-error --fail --max-time 3 --output /dev/null --cacert "$CONSUL_CACERT" --header @- "$@"
+}
+
 problems() {
     # With as many voters as min-quorum, autopilot takes the vote of no server that is away. Set it here: Consul reads it
     # from its configuration only when the cluster bootstraps, and the number of servers may have changed since. The
@@ -21,6 +36,7 @@ problems() {
         { echo "$said"; return; }
     listed=$(consul members 2>&1) || { echo "$listed"; return; }
     raft=$(consul operator raft list-peers 2>&1) || { echo "$raft"; return; }
+    dismiss_clients "$listed"
 
     alive=$(echo "$listed" | only_alive)
     # `uniq -u` prints the lines that occur once. A loop in a loop would take minutes with 5000 clients.

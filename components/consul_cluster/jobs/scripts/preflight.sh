@@ -49,7 +49,7 @@ leave() {
     leave_by=$(($(date +%s) + LEADER_AGE + 15))
     while :; do
         elected || { echo "$found"; return 1; }
-        # Autopilot needs some seconds to find out that a server is dead.
+        # Autopilot may need half a minute to find out that a server is dead.
         rest=$(echo "$found" | grep -v "^$1 " | while read -r name status well id; do
             [ "$well" != true ] || [ "$(look "$name")" = member ] || well=false
             echo "$name $status $well $id"

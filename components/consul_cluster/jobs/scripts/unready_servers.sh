@@ -72,7 +72,7 @@ unready_servers() {
         seen_now=$(echo "$seen" | grep "^$server ")
         case "${raft#* }" in
         "leader true "* | "voter true "*)
-            # Autopilot needs some seconds to find out that a server is dead.
+            # Autopilot may need half a minute to find out that a server is dead.
             [ "$seen_now" != "$server member" ] || continue
             ;;
         "leader "* | "voter "*) ;;

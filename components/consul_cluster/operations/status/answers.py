@@ -46,7 +46,7 @@ echo "$said" | sed -n 's/.* subject: //p'
 df -P {DATA_DIR} | tail -n 1
 """
 
-# `timeout` of busybox leaves a process that only process 1 could remove. In an agent's pod, this is Consul, which does
+# `timeout` of busybox leaves a process that only process 1 could remove. In a client's pod, this is Consul, which does
 # not do so.
 _TIMEOUT = """
 timeout() (

@@ -14,18 +14,20 @@ SCRIPT = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
 LEADER, NO_LEADER = '"10.96.0.7:8300"', '""'
 
 
-def start(folder: Path, answers: list[str]) -> subprocess.Popen[str]:
+def start(folder: Path, answers: list[str], agent: str = "") -> subprocess.Popen[str]:
     """Start a server; `answers` are those of `curl`, the last one for good."""
     (folder / "calls").touch()
     for number, answer in enumerate(answers):
         (folder / f"answer-{number + 1}").write_text(answer)
-    write_program(folder, "consul", f"echo consul $* >> {folder}/calls")
+    write_program(folder, "consul", f"echo consul $* >> {folder}/calls\n{agent}")
     question = f"echo curl $* >> {folder}/calls\nasked=$(wc -l < {folder}/calls)\n"
     last = f"[ $asked -lt {len(answers)} ] || asked={len(answers)}\ncat {folder}/answer-$asked"
     write_program(folder, "curl", question + last)
     environment = {
         "PATH": f"{folder}:/usr/bin:/bin",
         "SERVERS": "https://consul-ui.consul.svc:8501",
+        "CONSUL_OWN_URL": "http://own",
+        "POD_NAME": "consul-1",
         "CA_FILE": "ca.pem",
         "VOTER_FILE": str(folder / "voter"),
         "FORMED_FILE": str(folder / "formed"),
@@ -47,10 +49,13 @@ def test_a_server_with_data_or_of_a_new_cluster_starts_at_once(tmp_path: Path, f
     assert (tmp_path / "calls").read_text().splitlines() == [AGENT]
 
 
-def test_a_server_without_data_waits_for_a_leader(tmp_path: Path) -> None:
+def test_a_server_without_data_waits_for_a_leader_and_for_its_name(tmp_path: Path) -> None:
     (tmp_path / "formed").touch()
-    printed, _ = start(tmp_path, ["", NO_LEADER, LEADER]).communicate(timeout=10)
-    assert (tmp_path / "calls").read_text().splitlines() == [QUESTION] * 3 + [AGENT]
+    alive, dead = '"Status":"passing"', '"Status":"critical"'
+    printed, _ = start(tmp_path, ["", NO_LEADER, LEADER, alive, LEADER, dead]).communicate(timeout=20)
+    calls = (tmp_path / "calls").read_text().splitlines()
+    assert "/v1/health/node/consul-1?" in calls[3]
+    assert calls == [QUESTION, QUESTION, *[QUESTION, calls[3]] * 2, AGENT]
     assert printed.count("This server has no data") == 1
 
 
@@ -71,3 +76,15 @@ def test_a_server_that_waits_starts_when_the_cluster_may_start_anew(tmp_path: Pa
     formed.unlink()
     process.communicate(timeout=10)
     assert (tmp_path / "calls").read_text().splitlines()[-1] == AGENT
+
+
+@pytest.mark.parametrize("leads", ["true", "false"])
+def test_only_a_leader_hands_over_before_its_agent_stops(tmp_path: Path, leads: str) -> None:
+    runs, calls = tmp_path / "runs", tmp_path / "calls"
+    agent = f"trap 'kill $!; sleep 0.2; echo stopped >>{calls}; exit 7' TERM; sleep 20 & touch {runs}; wait"
+    process = start(tmp_path, [f'"leader":"{leads}"'], agent)
+    wait_for("agent", runs.exists)
+    process.terminate()
+    assert process.wait(timeout=10) == 7
+    *_, call, last = calls.read_text().splitlines()
+    assert (call.endswith("/transfer-leader"), last) == (leads == "true", "stopped")

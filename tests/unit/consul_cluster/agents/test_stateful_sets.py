@@ -42,8 +42,8 @@ def test_servers_stay_ready_during_an_election(multiplier: int, failures: int | 
 
 
 def test_a_client_is_ready_for_as_long_as_set() -> None:
-    assert spec("consul-client")["minReadySeconds"] == 10
-    assert spec("consul-client", client_min_ready_seconds=0)["minReadySeconds"] == 0
+    assert spec("consul-client")["minReadySeconds"] == 0
+    assert spec("consul-client", client_min_ready_seconds=10)["minReadySeconds"] == 10
 
 
 def live(limit: int | str | None) -> StatefulSetSpec:

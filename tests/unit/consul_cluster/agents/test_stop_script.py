@@ -45,6 +45,7 @@ def run(folder: Path, me: int, state: str, info: str, transfer: str = "", answer
     fake_clock(folder)
     environment = {
         "PATH": f"{folder}:/usr/bin:/bin",
+        "SERVERS": "https://consul-ui.here.svc:8501",
         "POD_NAME": f"consul-{me}",
         "MANAGEMENT_TOKEN_FILE": "management",
     }
@@ -61,6 +62,12 @@ def run(folder: Path, me: int, state: str, info: str, transfer: str = "", answer
 
 def test_a_follower_stops_at_once(tmp_path: Path) -> None:
     assert stop(tmp_path, me=1, voters=3) == ([], 0)
+
+
+def test_a_server_waits_for_one_that_autopilot_has_not_found_dead(tmp_path: Path) -> None:
+    write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter"), autopilot_server(2, "voter")])
+    answers = "case $* in *https://consul-2.here.svc:8501/) exit 7 ;; esac"
+    assert run(tmp_path, 1, f"cat {tmp_path}/state", "", answers=answers) == ([], 20)
 
 
 def test_a_leader_hands_over(tmp_path: Path) -> None:

@@ -55,7 +55,7 @@ def test_the_default_is_deny_and_only_servers_hold_operator_tokens() -> None:
         ("server", ["node_prefix"]),
         ("client", ["node_prefix", "agent_prefix"]),
         ("dns", []),
-        ("health", ["operator", "keyring"]),
+        ("health", ["node_prefix", "operator", "keyring"]),
         ("snapshot", ["acl"]),
         ("metrics", []),
         ("outside-vm-1", ["node"]),

@@ -91,6 +91,8 @@ def run(folder: Path, failing: str = "none", logins: str = "") -> tuple[int, str
         "INITIAL_MANAGEMENT": INITIAL_MANAGEMENT,
         "TIMEOUT": "3",
         "LOGINS": logins,
+        "LOGIN_NAMESPACES": "",
+        "RESERVED_NAMES": "consul",
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }
     result = subprocess.run(["sh", "-c", SCRIPT], env=environment, capture_output=True, text=True, check=False)
@@ -163,7 +165,7 @@ def test_pods_may_log_in_by_declared_methods_only(tmp_path: Path) -> None:
     assert [call.split()[-2] for call in calls if "auth-method delete" in call] == ["-name=shop_old"]
     (rule,) = [call for call in calls if "binding-rule create" in call]
     selector = 'serviceaccount.namespace=="shop" and serviceaccount.name=="web"'
-    assert f"-method=shop_web -bind-type=service -bind-name=web -selector={selector}" in rule
+    assert f"-method=shop_web -bind-type=service -bind-name=${{serviceaccount.name}} -selector={selector}" in rule
 
 
 @pytest.mark.parametrize("failing", ["*auth-method*", "*binding-rule*", "login*"])

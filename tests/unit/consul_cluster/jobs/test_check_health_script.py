@@ -78,6 +78,8 @@ esac""",
         "TIMEOUT": "3",
         "RELOAD_TIMEOUT": "30",
         "OUTSIDE_AGENTS": "vm-1 vm-2",
+        "HTTPS_PORT": "8501",
+        "CONSUL_HTTP_ADDR": "https://servers",
         "CONSUL_CACERT": "/tls/ca.pem",
     }
     for role, service, ports in (("SERVER", "consul", "8501 8503 8300"), ("CLIENT", "consul-client", "8501 8503")):

@@ -17,6 +17,7 @@ SHOP = {"clientNamespaces": '["shop"]'}
         pytest.param({}, "serviceTokens", '["consul"]', id="the servers' own service"),
         pytest.param({}, "serviceTokens", '["consul/2"]', id="another token of the servers' own service"),
         pytest.param({}, "serviceTokens", '["Web"]', id="a service in capitals"),
+        pytest.param({}, "registerPods", "true", id="registration without a namespace"),
         pytest.param(SHOP, "serviceLogins", '["web"]', id="a login without a namespace"),
         pytest.param(SHOP, "serviceLogins", '["shop/web", "shop/web"]', id="a login twice"),
         pytest.param(SHOP, "serviceLogins", '["shop/consul"]', id="a login for the servers' own service"),

@@ -1,0 +1,121 @@
+"""The objects with which the pods of other projects register: a ConfigMap for sidecars, and admission policies."""
+
+import json
+from typing import Any
+
+import pulumi
+from pulumi_kubernetes.core.v1 import ConfigMap
+
+from consul_cluster.applications.admission import mutating_spec, pod_additions, validating_spec
+from consul_cluster.applications.annotation_rules import errors, warnings
+from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import CA_CERTIFICATE
+from consul_cluster.identity import PROJECT
+from consul_cluster.network.services import Services
+from consul_cluster.trust.authority import Authority
+
+_MISSING_API = (
+    f"{PROJECT}:registerPods = true cannot be used: this Kubernetes has no MutatingAdmissionPolicy in "
+    "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.36 or later. Remove the setting, list the pods' "
+    "ServiceAccounts in serviceLogins, and add the sidecar to the pods with consul_cluster.registration_sidecar: "
+    "docs/applications.md, Without admission policies"
+)
+
+
+def create_registration(
+    cluster: Cluster,
+    authority: Authority,
+    services: Services,
+    opts: pulumi.ResourceOptions,
+    after_health: pulumi.ResourceOptions,
+) -> None:
+    """Create what sidecars read, if pods may log in or register. With `register_pods`, also create the policies.
+
+    A preview raises RunError if Kubernetes has no such policies.
+    """
+    naming, settings = cluster.naming, cluster.settings
+    if not settings.register_pods and not settings.service_logins:
+        return
+    sidecar = registration_sidecar(
+        namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
+    )
+    _create_config(cluster, authority, services, sidecar, opts)
+    role = _create_role(cluster, opts)
+    if not settings.register_pods:
+        return
+    namespaces = settings.client_namespaces
+    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors()), "Deny", opts)
+    _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
+    # An image that cannot run would keep the pods of others from starting.
+    mutating = _create_policy(cluster, "sidecar", mutating_spec(namespaces, sidecar), None, after_health)
+    if pulumi.runtime.is_dry_run():
+        pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
+
+
+def _check_api(policy: Any, *others: Any) -> None:
+    """Raise RunError if Kubernetes has answered a preview with the metadata of other objects, but not of the policy.
+
+    If Kubernetes does not know a kind, the provider returns the inputs, which have no UID.
+    """
+    if policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
+        raise pulumi.RunError(_MISSING_API)
+
+
+def _create_config(
+    cluster: Cluster, authority: Authority, services: Services, sidecar: Sidecar, opts: pulumi.ResourceOptions
+) -> None:
+    """Create the ConfigMap with what may change while a sidecar runs, and with the sidecar as a workload's patch."""
+    addresses = [service.spec.cluster_ip for service in services.by_client.values() or [services.client_api]]
+    data = {
+        CA_CERTIFICATE: authority.chains,
+        "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
+        "patch": json.dumps({"spec": {"template": {"spec": pod_additions(sidecar)}}}),
+    }
+    name = cluster.naming.registration
+    ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)
+
+
+def _create_role(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Output[Any]:
+    """Let the ServiceAccounts of `client_namespaces` read the ConfigMap. Return the Role's metadata."""
+    # Few clusters need this module, and its import takes time.
+    from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
+
+    name, group = cluster.naming.registration, "rbac.authorization.k8s.io"
+    role = Role(
+        name,
+        metadata=cluster.metadata(name),
+        rules=[{"api_groups": [""], "resources": ["configmaps"], "resource_names": [name], "verbs": ["get"]}],
+        opts=opts,
+    )
+    RoleBinding(
+        name,
+        metadata=cluster.metadata(name),
+        role_ref={"api_group": group, "kind": "Role", "name": role.metadata.name},
+        subjects=[
+            {"api_group": group, "kind": "Group", "name": f"system:serviceaccounts:{namespace}"}
+            for namespace in cluster.settings.client_namespaces
+        ],
+        opts=opts,
+    )
+    return role.metadata
+
+
+def _create_policy(
+    cluster: Cluster, purpose: str, spec: dict[str, Any], action: str | None, opts: pulumi.ResourceOptions
+) -> pulumi.Output[Any]:
+    """Create a policy and its binding: a validating one with `action`, or else a mutating one. Return its metadata."""
+    # pulumi-kubernetes has classes for mutating policies only from 4.31 on.
+    from pulumi_kubernetes.apiextensions import CustomResource
+
+    own = f"{cluster.naming.name}-{purpose}"
+    # A policy belongs to no namespace.
+    name = cluster.namespace.apply(lambda namespace: f"{own}.{namespace}")
+
+    def create(kind: str, spec: dict[str, Any]) -> Any:
+        metadata = {"name": name, "labels": cluster.naming.labels()}
+        return CustomResource(own, "admissionregistration.k8s.io/v1", kind, metadata=metadata, spec=spec, opts=opts)
+
+    kind = "ValidatingAdmissionPolicy" if action else "MutatingAdmissionPolicy"
+    create(f"{kind}Binding", {"policyName": name, **({"validationActions": [action]} if action else {})})
+    return create(kind, spec).metadata

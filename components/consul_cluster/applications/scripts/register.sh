@@ -1,0 +1,161 @@
+# Command of the sidecar: keep this pod registered with a client until the pod ends. $1 is definition.awk. Secrets are only
+# in files of the working directory. Steps and reasons: applications/README.md.
+set -u
+umask 077
+export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical
+definition=$1 client= node= registered= rounds=0 failures=0 fetched_at=0 logged_in_at=0 ending=
+
+# `say MESSAGE [DETAILS]`: print both, unless the last message was the same.
+say() { [ "$1" = "${said-}" ] || echo "$*"; said=$1; }
+# In the background, because a shell handles a signal only between two foreground commands.
+pause() { sleep "$1" & wait $!; }
+bracketed() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac; }
+field() { grep -o "\"$1\":\"[^\"]*" answer | tail -n 1 | cut -d '"' -f 4; }
+
+# Read the CA certificates and the clients' addresses from the cluster's ConfigMap, each into a file.
+fetch_config() {
+    config=$(printf 'Authorization: Bearer %s\n' "$(cat "$IDENTITY_DIR/token")" |
+        curl --silent --show-error --fail --noproxy '*' --max-time 4 --cacert "$IDENTITY_DIR/ca.crt" --header @- \
+            "https://$(bracketed "$KUBERNETES_SERVICE_HOST"):$KUBERNETES_SERVICE_PORT$CONFIG_PATH?pretty=true" 2>&1) ||
+        { say "Cannot read $CONFIG_PATH from Kubernetes: ${config% after *}"; return 1; }
+    for file in ca.pem clients; do
+        printf %b "$(printf %s "$config" | sed -n "s/^ *\"$file\": \"\(.*\)\",*$/\1/p")" >new && mv new "$file"
+    done
+}
+# `refresh SECONDS`: do so in the background, if the last time was so long ago.
+refresh() { [ $((now - fetched_at)) -lt "$1" ] || { fetched_at=$now; fetch_config & }; }
+
+next_client() {
+    other=$(grep -vxF "${client:-none}" clients | shuf -n 1)
+    client=${other:-$client} registered=
+}
+
+# `call METHOD PATH [OPTION…]`: call the client. Set $code, and write the answer or the error into the file `answer`.
+call() {
+    method=$1 path=$2
+    shift 2
+    code=$(curl --silent --show-error --noproxy '*' --connect-timeout 1 --max-time 15 --cacert ca.pem --header @header \
+        --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' --request "$method" "$@" \
+        "$CLIENT_URL/v1/$path" 2>error) || { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
+    [ "$code" = 200 ]
+}
+
+# A ServiceAccount in serviceLogins has an auth method of its own. The others use that of their namespace.
+log_in() {
+    : >header
+    for auth_method in "$POD_NAMESPACE" "${POD_NAMESPACE}_$SERVICE"; do
+        printf '{"AuthMethod":"%s","BearerToken":"%s","Meta":{"pod":"%s"}}' \
+            "$auth_method" "$(cat "$IDENTITY_DIR/token")" "$POD_NAME" >request
+        if call POST acl/login --data @request; then
+            echo "X-Consul-Token: $(field SecretID)" >header
+            logged_in_at=$now
+            # A new token takes a moment to reach all servers.
+            sleep 0.3
+            return
+        fi
+        ! grep -q "ACL support disabled" answer || return 0
+        [ "$code" = 403 ] || return
+    done
+    echo "the ServiceAccount may not log in: add $POD_NAMESPACE/$SERVICE to the setting serviceLogins" >answer
+    return 1
+}
+
+register() {
+    [ "$PORT" ] || { echo "the pod needs the annotation consul-cluster/port" >answer; return 1; }
+    [ -s header ] || log_in || return
+    awk "$definition" >request
+    call PUT agent/service/register --data @request || return
+    registered=yes rounds=0
+}
+
+# Ask the client about the instance. Another client starts with this status, so a healthy instance stays healthy.
+look() {
+    call GET "agent/health/service/id/$INSTANCE"
+    case $code in 200) STATUS=passing ;; 429) STATUS=warning ;; 503) STATUS=critical ;; *) return 1 ;; esac
+    [ "$node" = "$(field Node)" ] || node=$(field Node) rounds=0
+    # The catalog gets the output of a check up to 5 minutes late.
+    reason= state=$STATUS
+    if [ "$code" != 200 ]; then
+        reason=$(grep -Eo '"Output":"([^"\\]|\\.)+' answer | cut -c 11-200)
+        if [ "$reason" ]; then state=$STATUS:; else state="not checked yet"; fi
+    fi
+    say "$INSTANCE is an instance of $SERVICE at $node: $state" "$reason"
+}
+
+# Delete the instance from every client but $node, once the catalog has it there. A client that is away cannot delete it
+# from the catalog, and one that runs would add it again, so tell both.
+remove_copies() {
+    call GET "catalog/service/$SERVICE?filter=ServiceID==%22$INSTANCE%22" || return
+    copies=$(grep -o '"Node":"[^"]*","Address":"[^"]*' answer | cut -d '"' -f 4,8 | tr '"' /)
+    [ -z "$node" ] || echo "$copies" | grep -q "^$node/" || return 0
+    for copy in $(echo "$copies" | grep -v "^$node/"); do
+        call PUT catalog/deregister --data "{\"Node\":\"${copy%/*}\",\"ServiceID\":\"$INSTANCE\"}" || return
+        (client=${copy#*/}; call PUT "agent/service/deregister/$INSTANCE") || true
+    done
+}
+
+stay_registered() {
+    if [ "$registered" ] && ! look; then
+        [ "$code" = 404 ] || return 1
+        registered=
+    fi
+    [ "$registered" ] || { register && look; } || return
+    if [ $((rounds % 5)) = 0 ]; then
+        call PUT "agent/check/pass/$INSTANCE:sidecar" || return
+        # For two minutes, because a client whose container restarts brings its copy back.
+        [ "$rounds" -ge 60 ] || remove_copies
+    fi
+    rounds=$((rounds + 1))
+}
+
+recover() {
+    say "Cannot register $SERVICE, trying again: $(cat answer)"
+    failures=$((failures + 1))
+    refresh 10
+    # Unless an unknown token is new, it was revoked, or is missing in a restored snapshot.
+    ! grep -q "ACL not found" answer || [ $((now - logged_in_at)) -lt 10 ] || : >header
+    next_client
+    # Try other clients at once, and then slow down.
+    [ "$failures" -lt 3 ] || pause $((failures < 60 ? 1 : 5))
+}
+
+deregister() {
+    node=
+    call PUT "agent/service/deregister/$INSTANCE"
+    [ "$code" != 000 ] && remove_copies && say "$INSTANCE is deregistered"
+}
+
+# `insist WHAT COMMAND…`: try one client after the other while the application runs, and three more after its end.
+insist() {
+    what=$1 tries=3
+    shift
+    until "$@"; do
+        say "Cannot $what: $(cat answer)"
+        if [ "$ending" = now ]; then tries=$((tries - 1)); else pause 0.2; fi
+        [ "$tries" -gt 0 ] && [ "$code" != 403 ] || return
+        next_client
+    done
+}
+
+# The preStop hook sends USR1 while the application still answers. Kubernetes sends TERM when the application has ended.
+trap 'ending=${ending:-soon}' USR1
+trap 'ending=now' TERM
+read -r pid _ </proc/self/stat && echo "$pid" >pid
+touch header
+until [ "$ending" ] || [ -s clients ] || fetch_config; do pause 2; done
+fetched_at=$(date +%s)
+[ ! -e clients ] || next_client
+while [ -z "$ending" ]; do
+    now=$(date +%s)
+    refresh 300
+    if stay_registered; then
+        failures=0
+        [ "$ending" ] || pause 2
+    else
+        recover
+    fi
+done
+[ ! -e request ] || insist "deregister $INSTANCE" deregister
+[ ! -s header ] || insist "log out" call POST acl/logout
+: >header
+until [ "$ending" = now ]; do pause 1; done

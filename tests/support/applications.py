@@ -1,0 +1,181 @@
+"""Applications that register by an annotation, and a watch over their instances and over locks."""
+
+import json
+import ssl
+import time
+from collections import deque
+from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, closing, contextmanager
+from dataclasses import dataclass, field
+from http.client import HTTPException, HTTPSConnection
+from threading import Event
+from typing import Any
+
+from tests.support.consul import Consul, wait_for
+from tests.support.load import Forward
+from tests.support.pods import pod, running
+
+# The longest time for which the catalog may lack a healthy instance.
+ABSENCE_SECONDS = 2
+
+# Healthy while the file exists. It stops at once.
+WEB_SERVER = ["sh", "-c", "echo ok >/tmp/health; trap exit TERM; httpd -f -p 8080 -h /tmp & wait"]
+
+# The sessions that each agent gets. Consul's Go library has this TTL.
+SESSIONS = {"default": {}, "ttl": {"TTL": "15s"}, "ttl-only": {"TTL": "15s", "NodeChecks": []}}
+
+
+def account(name: str, **annotations: str) -> dict[str, Any]:
+    return {"apiVersion": "v1", "kind": "ServiceAccount", "metadata": {"name": name, "annotations": annotations}}
+
+
+def application(name: str, command: list[str] = WEB_SERVER, **annotations: str) -> dict[str, Any]:
+    """Return a pod with the ServiceAccount of its name, and with annotations `consul-cluster/…`."""
+    made = pod(name, command, labels={"app": name})
+    made["metadata"]["annotations"] = {f"consul-cluster/{key}": value for key, value in annotations.items()}
+    made["spec"] |= {"serviceAccountName": name, "terminationGracePeriodSeconds": 30}
+    return made
+
+
+def workload(kind: str, of: dict[str, Any]) -> dict[str, Any]:
+    """Return a Deployment, StatefulSet, DaemonSet, Job or CronJob with a pod as its template."""
+    metadata, spec = of["metadata"], of["spec"]
+    made = {"kind": kind, "metadata": {"name": metadata["name"]}}
+    if kind.endswith("Job"):
+        job = {"template": {"metadata": metadata, "spec": spec | {"restartPolicy": "Never"}}}
+        cron = {"schedule": "@daily", "jobTemplate": {"spec": job}}
+        return made | {"apiVersion": "batch/v1", "spec": job if kind == "Job" else cron}
+    template, selector = {"metadata": metadata, "spec": spec}, {"matchLabels": metadata["labels"]}
+    return made | {"apiVersion": "apps/v1", "spec": {"template": template, "selector": selector}}
+
+
+def instances(consul: Consul, service: str, query: str = "passing") -> list[dict[str, Any]]:
+    """Return the answer of /v1/health/service."""
+    get = ("curl", "--silent", "--fail", "--header", "@-", f"127.0.0.1:8500/v1/health/service/{service}?{query}")
+    return json.loads(consul.run("consul-0", *get, stdin=f"X-Consul-Token: {consul.token}"))
+
+
+@contextmanager
+def on_every_node(namespace: Consul) -> Generator[None]:
+    """Run an instance of the service `app` on each node. A drain does not evict them."""
+    with running(namespace, account("app"), workload("DaemonSet", application("app", port="8080", check="/health"))):
+        yield
+    wait_for("end of the pods", lambda: not namespace.objects("pods", "--selector=app=app"))
+
+
+@dataclass
+class Seen:
+    """What `watched` has seen: the longest absence of an instance, in seconds, and the locks."""
+
+    absence: float = 0
+    locks: dict[str, str] = field(default_factory=dict)
+    lost: list[str] = field(default_factory=list)
+
+    def __str__(self) -> str:
+        return f"longest absence {self.absence:.1f} s, {len(self.lost)} of {len(self.locks)} locks lost {self.lost}"
+
+
+@contextmanager
+def unharmed(consul: Consul, namespace: Consul) -> Generator[None]:
+    """Check that the block ends no lock, and takes no instance out of the catalog for long."""
+    with watched(consul, namespace) as seen:
+        yield
+    print(seen)
+    assert seen.absence <= ABSENCE_SECONDS
+    assert seen.lost == []
+
+
+@contextmanager
+def watched(consul: Consul, namespace: Consul, except_node: str = "") -> Generator[Seen]:
+    """Watch the instances of `on_every_node`, and hold a lock with each kind of session on each agent."""
+    count = len(consul.nodes())
+    wait_for("instance on every node", lambda: len(_pods(instances(consul, "app"))) == count)
+    pods = namespace.objects("pods", "--selector=app=app")
+    expected = {each["metadata"]["name"] for each in pods if each["spec"]["nodeName"] != except_node}
+    # A token of its own, which no rotation revokes.
+    token = json.loads(consul.consul("acl", "token", "create", "-policy-name=global-management", "-format=json"))
+    seen, stop = Seen(), Event()
+    with ExitStack() as stack:
+        servers = [stack.enter_context(Forward(consul, server)) for server in consul.uids("server")]
+        api, catalog, sessions = (
+            stack.enter_context(closing(_Api(deque(servers), token["SecretID"]))) for _ in range(3)
+        )
+        folder = f"locks/{time.time_ns()}"
+        for agent in consul.uids():
+            for kind, session in SESSIONS.items():
+                made = api.insist("PUT", "session/create", session | {"Node": agent})["ID"]
+                seen.locks[f"{agent}/{kind}"] = made
+                api.insist("PUT", f"kv/{folder}/{agent}/{kind}?acquire={made}")
+        with ThreadPoolExecutor() as pool:
+            absence, renewing = (
+                pool.submit(_absence, catalog, expected, stop),
+                pool.submit(_renew, sessions, seen, stop),
+            )
+            try:
+                yield seen
+                wait_for("return of all instances", lambda: expected <= _pods(api.insist("GET", _PASSING)))
+            finally:
+                stop.set()
+        seen.absence = absence.result()
+        renewing.result()
+        held = {entry.get("Session") for entry in api.insist("GET", f"kv/{folder}?recurse&consistent")}
+        seen.lost = [name for name, session in seen.locks.items() if session not in held]
+        for session in seen.locks.values():
+            api.insist("PUT", f"session/destroy/{session}")
+        api.insist("DELETE", f"kv/{folder}?recurse")
+
+
+_PASSING = "health/service/app?passing"
+
+
+def _pods(found: list[dict[str, Any]]) -> set[str]:
+    return {entry["Service"]["Meta"]["pod-name"] for entry in found}
+
+
+def _absence(api: "_Api", expected: set[str], stop: Event) -> float:
+    """Return the longest time from an answer without an instance to the next answer with it."""
+    longest, missing, answers = 0.0, {}, 0
+    while not stop.wait(0.1):
+        if (found := api.call("GET", _PASSING)) is not None:
+            now, answers = time.monotonic(), answers + 1
+            longest = max([longest, *(now - since for since in missing.values())])
+            missing = {name: missing.get(name, now) for name in expected - _pods(found)}
+    assert answers > 0
+    return longest
+
+
+def _renew(api: "_Api", seen: Seen, stop: Event) -> None:
+    while not stop.wait(5):
+        for session in seen.locks.values():
+            api.call("PUT", f"session/renew/{session}")
+
+
+@dataclass
+class _Api:
+    """The API of the servers, for one thread. After a call that fails, it uses the next server."""
+
+    servers: deque[Forward]
+    token: str = field(repr=False)
+    connection: HTTPSConnection | None = None
+
+    def call(self, method: str, path: str, body: object = None) -> Any:
+        """Return the answer, or None."""
+        if not self.connection:
+            trust = ssl._create_unverified_context()  # noqa: S323 - a forwarded port, while the CA may rotate
+            self.connection = HTTPSConnection("127.0.0.1", self.servers[0].port, timeout=1.5, context=trust)
+        try:
+            self.connection.request(method, f"/v1/{path}", body and json.dumps(body), {"X-Consul-Token": self.token})
+            return json.load(self.connection.getresponse())
+        except (OSError, HTTPException, ValueError):
+            self.close()
+            self.servers.rotate()
+            return None
+
+    def insist(self, method: str, path: str, body: object = None) -> Any:
+        return wait_for(f"answer to {path}", lambda: self.call(method, path, body))
+
+    def close(self) -> None:
+        if self.connection:
+            self.connection.close()
+        self.connection = None

@@ -1,0 +1,59 @@
+"""The program that turns a pod's annotations into a service definition."""
+
+import json
+import subprocess
+from typing import Any
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from consul_cluster.applications.sidecar import SCRIPTS
+from consul_cluster.kubernetes.scripts import read_script
+
+POD = {"INSTANCE": "web-1", "SERVICE": "web", "POD_IP": "10.0.0.1", "POD_NAME": "a", "POD_NAMESPACE": "b", "PORT": "80"}
+
+NAMES = st.text("abc-0", min_size=1)
+TEXTS = st.text("a1 =,\\\"'`$%&{}ü€", min_size=1).map(str.strip).filter(bool)
+SEPARATORS = st.sampled_from([",", " , ", "\n", "\r\n", "\n\n  "])
+
+
+def definition(**environment: str) -> dict[str, Any]:
+    program = read_script(SCRIPTS / "definition.awk")
+    return json.loads(subprocess.check_output(["awk", program], env=POD | environment))
+
+
+@given(st.lists(TEXTS), st.dictionaries(NAMES, TEXTS), SEPARATORS)
+def test_tags_and_metadata_arrive_as_written(tags: list[str], meta: dict[str, str], separator: str) -> None:
+    if "," in "".join([*tags, *meta.values()]):
+        separator = "\n"
+    pairs = [f"{key} = {value}" for key, value in meta.items()]
+    found = definition(TAGS=separator.join([*tags, ""]), META=separator.join([*pairs, ""]))
+    assert (found["Tags"], found["Meta"]) == (tags, meta | {"pod-name": "a", "k8s-namespace": "b"})
+
+
+@given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS)
+def test_the_first_port_is_the_default(ports: dict[str, int], separator: str) -> None:
+    found = definition(PORT=separator.join(f"{name}={port}" for name, port in ports.items()))
+    first, *others = ({"Name": name, "Port": port} for name, port in ports.items())
+    assert found["Ports"] == [first | {"Default": True}, *others]
+    assert found["Checks"][0]["TCP"] == f"10.0.0.1:{first['Port']}"
+
+
+@pytest.mark.parametrize(("address", "host"), [("10.0.0.1", "10.0.0.1"), ("fd00::1", "[fd00::1]")])
+@pytest.mark.parametrize(
+    ("check", "kind", "target"),
+    [
+        ("", "TCP", "{}:80"),
+        ("tcp:81", "TCP", "{}:81"),
+        ("http", "HTTP", "http://{}:80"),
+        (" /a:b?c=d\n", "HTTP", "http://{}:80/a:b?c=d"),
+        (":81/", "HTTP", "http://{}:81/"),
+        ("https:443/a", "HTTP", "https://{}:443/a"),
+        ("gRPC", "GRPC", "{}:80"),
+        ("grpc:81/shop.Cart", "GRPC", "{}:81/shop.Cart"),
+    ],
+)
+def test_checks(address: str, host: str, check: str, kind: str, target: str) -> None:
+    found = definition(CHECK=check, POD_IP=address)["Checks"][0]
+    assert {key: found[key] for key in found.keys() & {"TCP", "HTTP", "GRPC"}} == {kind: target.format(host)}
