@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
@@ -108,6 +109,36 @@ def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalK
         assert consul.member("consul-client-0").address == address
         assert kept <= {item["urn"] for item in stack.deployment()}
         stack.preview("--expect-no-changes")
+
+
+@pytest.mark.soak
+def test_the_update_that_gives_clients_their_addresses_harms_no_more_than_any_other(
+    cluster: LocalKubernetes, tmp_path: Path
+) -> None:
+    before = extracted(NOT_INSTALLABLE, tmp_path / "before")
+    stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
+    stack.configure(DEVELOPMENT | {"clientReplicas": 3, "clientNamespaces": ["old-web"], "serviceTokens": ["web"]})
+    # In this version, the example registers its pods with a script of its own.
+    example = before / "examples" / "consumer"
+    consumer = Stack(tmp_path / "consumer", kubeconfig=cluster.kubeconfig, project=example, backend=stack.backend)
+    own = {"consulStack": "organization/consul-cluster/upgrade", "namespace": "old-web"}
+    consumer.configure(own | {"image": toolchain.CONSUL_IMAGE})
+    with stack.updated("upgrade"), consumer.updated("old-web"):
+        consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
+
+        def update(project: Path, log_level: str) -> Seen:
+            stack.project = project
+            stack.configure(stack.settings | {"logLevel": log_level})
+            with watched(consul, Consul(cluster.kubeconfig, "old-web"), service="web") as seen:
+                stack.up()
+            print(f"{project.name}, {log_level}: {seen}")
+            return seen
+
+        usual, first, second = update(before, "warn"), update(PROJECT_DIR, "warn"), update(PROJECT_DIR, "info")
+        # The script looks every 2 s, and so does the health check.
+        assert first.absence <= usual.absence + 4
+        assert usual.lost
+        assert second.lost == []
 
 
 def _uids(consul: Consul) -> set[str]:

@@ -87,12 +87,18 @@ def unharmed(consul: Consul, namespace: Consul) -> Generator[None]:
 
 
 @contextmanager
-def watched(consul: Consul, namespace: Consul, except_node: str = "") -> Generator[Seen]:
-    """Watch the instances of `on_every_node`, and hold a lock with each kind of session on each agent."""
-    count = len(consul.nodes())
-    wait_for("instance on every node", lambda: len(_pods(instances(consul, "app"))) == count)
-    pods = namespace.objects("pods", "--selector=app=app")
-    expected = {each["metadata"]["name"] for each in pods if each["spec"]["nodeName"] != except_node}
+def watched(consul: Consul, namespace: Consul, except_node: str = "", service: str = "app") -> Generator[Seen]:
+    """Watch the three instances of a service, and hold a lock with each kind of session on each agent.
+
+    The ID of an instance must begin with the name of its pod. By default, these are the pods of `on_every_node`.
+    """
+    wait_for("three instances", lambda: len(_ids(instances(consul, service))) == 3)
+    pods = tuple(
+        each["metadata"]["name"] for each in namespace.objects("pods") if each["spec"]["nodeName"] != except_node
+    )
+    expected = {instance for instance in _ids(instances(consul, service)) if instance.startswith(pods)}
+    assert len(expected) == (2 if except_node else 3)
+    passing = f"health/service/{service}?passing"
     # A token of its own, which no rotation revokes.
     token = json.loads(consul.consul("acl", "token", "create", "-policy-name=global-management", "-format=json"))
     seen, stop = Seen(), Event()
@@ -109,12 +115,12 @@ def watched(consul: Consul, namespace: Consul, except_node: str = "") -> Generat
                 api.insist("PUT", f"kv/{folder}/{agent}/{kind}?acquire={made}")
         with ThreadPoolExecutor() as pool:
             absence, renewing = (
-                pool.submit(_absence, catalog, expected, stop),
+                pool.submit(_absence, catalog, passing, expected, stop),
                 pool.submit(_renew, sessions, seen, stop),
             )
             try:
                 yield seen
-                wait_for("return of all instances", lambda: expected <= _pods(api.insist("GET", _PASSING)))
+                wait_for("return of all instances", lambda: expected <= _ids(api.insist("GET", passing)))
             finally:
                 stop.set()
         seen.absence = absence.result()
@@ -126,21 +132,18 @@ def watched(consul: Consul, namespace: Consul, except_node: str = "") -> Generat
         api.insist("DELETE", f"kv/{folder}?recurse")
 
 
-_PASSING = "health/service/app?passing"
+def _ids(found: list[dict[str, Any]]) -> set[str]:
+    return {entry["Service"]["ID"] for entry in found}
 
 
-def _pods(found: list[dict[str, Any]]) -> set[str]:
-    return {entry["Service"]["Meta"]["pod-name"] for entry in found}
-
-
-def _absence(api: "_Api", expected: set[str], stop: Event) -> float:
+def _absence(api: "_Api", path: str, expected: set[str], stop: Event) -> float:
     """Return the longest time from an answer without an instance to the next answer with it."""
     longest, missing, answers = 0.0, {}, 0
     while not stop.wait(0.1):
-        if (found := api.call("GET", _PASSING)) is not None:
+        if (found := api.call("GET", path)) is not None:
             now, answers = time.monotonic(), answers + 1
             longest = max([longest, *(now - since for since in missing.values())])
-            missing = {name: missing.get(name, now) for name in expected - _pods(found)}
+            missing = {name: missing.get(name, now) for name in expected - _ids(found)}
     assert answers > 0
     return longest
 

@@ -96,9 +96,10 @@ def manifests(stack: Stack) -> dict[str, Any]:
     items = {(item["kind"], item["metadata"]["name"]): item for item in deployed(stack)}
     # With it, servers without data would wait for a leader.
     del items["ConfigMap", "consul-formed"]
-    # The servers advertise the addresses that their Services had.
-    for file, text in items["ConfigMap", "consul-addresses"]["data"].items():
-        items["Service", file.removesuffix(".json")]["spec"]["clusterIP"] = json.loads(text)["advertise_addr"]
+    # The agents advertise the addresses that their Services had.
+    for addresses in ("consul-addresses", "consul-client-addresses"):
+        for file, text in items["ConfigMap", addresses]["data"].items():
+            items["Service", file.removesuffix(".json")]["spec"]["clusterIP"] = json.loads(text)["advertise_addr"]
     text = json.dumps({"apiVersion": "v1", "kind": "List", "items": [*items.values()]})
     return json.loads(re.sub(r"(?<=-)[0-9a-f]{8}(?=/\$\(POD_NAME\))", secrets.token_hex(4), text))
 
