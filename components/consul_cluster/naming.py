@@ -51,6 +51,11 @@ class Naming:
         return f"{self.name}-registration"
 
     @property
+    def reserved_services(self) -> str:
+        """Return a regular expression for the names that no pod may register: those of Consul and of its proxies."""
+        return f"{AGENT}|{self.login}|.*-sidecar-proxy"
+
+    @property
     def bootstrap(self) -> str:
         """Return the name of the ConfigMap that servers read only when the cluster bootstraps."""
         return f"{self.name}-bootstrap"

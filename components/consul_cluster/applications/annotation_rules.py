@@ -8,6 +8,7 @@ import json
 from collections.abc import Iterator
 
 from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 PREFIX = f"{PROJECT}/"
@@ -41,7 +42,7 @@ VARIABLES = {
 Validation = dict[str, str]
 
 
-def errors() -> Iterator[Validation]:
+def errors(naming: Naming) -> Iterator[Validation]:
     """Yield the validations without which a pod could not register."""
     for name in ANNOTATIONS:
         yield _annotation(
@@ -78,12 +79,12 @@ def errors() -> Iterator[Validation]:
         f"at most {_MOST_PAIRS} pairs between commas, such as version=2, team=shop; or one on each line. A key has "
         "letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
     )
-    unusable = _matches("variables.account", f"default|{AGENT}|.*-sidecar-proxy")
+    unusable = _matches("variables.account", f"default|{naming.reserved_services}")
     yield _validation(
         f"!({_REGISTERS}) || {_matches('variables.account', LABEL)} && !{unusable}",
         f"'serviceAccountName = ' + variables.account + ' cannot be used with the annotation {PORT}: it is the name of "
-        f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT} or "
-        "NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
+        f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT}, "
+        f"{naming.login} or NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
     )
 
 

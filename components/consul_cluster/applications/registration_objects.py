@@ -17,9 +17,9 @@ from consul_cluster.trust.authority import Authority
 
 _MISSING_API = (
     f"{PROJECT}:registerPods = true cannot be used: this Kubernetes has no MutatingAdmissionPolicy in "
-    "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.36 or later. Remove the setting, list the pods' "
-    "ServiceAccounts in serviceLogins, and add the sidecar to the pods with consul_cluster.registration_sidecar: "
-    "docs/applications.md, Without admission policies"
+    "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.36 or later. Remove the setting. From Kubernetes 1.30 on, "
+    "you can instead list the pods' ServiceAccounts in serviceLogins, and add the sidecar to the pods with "
+    "consul_cluster.registration_sidecar: docs/applications.md, Without admission policies"
 )
 
 
@@ -45,7 +45,7 @@ def create_registration(
     if not settings.register_pods:
         return
     namespaces = settings.client_namespaces
-    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors()), "Deny", opts)
+    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming)), "Deny", opts)
     _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     mutating = _create_policy(cluster, "sidecar", mutating_spec(namespaces, sidecar), None, after_health)

@@ -136,6 +136,14 @@ def login_methods(logins: Iterable[str]) -> list[str]:
     return [entry.replace("/", "_") for entry in logins]
 
 
+def namespace_methods(namespaces: Iterable[str]) -> list[str]:
+    """Return the name of the auth method for all ServiceAccounts of each namespace, such as `shop_`.
+
+    Without the underscore, it could be the name of somebody's own auth method, such as `vault`.
+    """
+    return [f"{namespace}_" for namespace in namespaces]
+
+
 def accessor_ids(tokens: Mapping[str, Token], seeds: Mapping[int, str]) -> list[str]:
     """Return the accessor IDs of the tokens of all generations, sorted."""
     return sorted(token.accessor_id(seeds[generation]) for token in tokens.values() for generation in token.generations)

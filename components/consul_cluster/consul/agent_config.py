@@ -172,7 +172,7 @@ def stable_client_config(client: str, address: str) -> dict[str, Any]:
 def restart_config(settings: Settings) -> dict[str, Any]:
     """Return what gives a client time to restart before it is found dead. The cluster's owner may set other values.
 
-    Gossip is as patient with servers, so an agent must find out by itself that its server does not answer:
+    Gossip then needs as long to find a dead server, so calls to servers get a time limit:
     docs/adr/0037-clients-keep-their-identity.md.
     """
     if not settings.stable_clients:

@@ -11,9 +11,8 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods
+from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods, namespace_methods
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.identity import AGENT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
@@ -48,8 +47,8 @@ def create_acl_job(
         "PREFLIGHT": known_after(after, run_of(preflight)),
         "LOGINS": " ".join(login_methods(settings.service_logins)),
         # Separate from LOGINS, because a variable has at most 128 KiB.
-        "LOGIN_NAMESPACES": " ".join(settings.login_namespaces),
-        "RESERVED_NAMES": "|".join([AGENT, cluster.naming.login, *settings.login_services]),
+        "NAMESPACE_LOGINS": " ".join(namespace_methods(settings.login_namespaces)),
+        "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }
     secrets = {"tokens": acl.job}

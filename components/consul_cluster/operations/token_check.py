@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
-from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods
+from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods, namespace_methods
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.settings.generations import MANAGEMENT_KEYS
@@ -41,7 +41,7 @@ def _login_problems(cluster: RecordedCluster, server: Server) -> Iterator[str]:
     """Yield what is wrong with the auth methods with which pods log in."""
     declared = {*login_methods(cluster.settings.get("serviceLogins", ()))}
     if cluster.settings.get("registerPods"):
-        declared |= {*cluster.settings["clientNamespaces"]}
+        declared |= {*namespace_methods(cluster.settings["clientNamespaces"])}
     existing = {
         method["Name"] for method in server.call("acl/auth-methods") if method["Description"] == LOGIN_DESCRIPTION
     }

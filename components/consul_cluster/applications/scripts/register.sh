@@ -43,7 +43,7 @@ call() {
 # A ServiceAccount in serviceLogins has an auth method of its own. The others use that of their namespace.
 log_in() {
     : >header
-    for auth_method in "$POD_NAMESPACE" "${POD_NAMESPACE}_$SERVICE"; do
+    for auth_method in "${POD_NAMESPACE}_" "${POD_NAMESPACE}_$SERVICE"; do
         printf '{"AuthMethod":"%s","BearerToken":"%s","Meta":{"pod":"%s"}}' \
             "$auth_method" "$(cat "$IDENTITY_DIR/token")" "$POD_NAME" >request
         if call POST acl/login --data @request; then
@@ -112,7 +112,7 @@ recover() {
     say "Cannot register $SERVICE, trying again: $(cat answer)"
     failures=$((failures + 1))
     refresh 10
-    # Unless an unknown token is new, it was revoked, or is missing in a restored snapshot.
+    # Log in again if the token is unknown and older than 10 s: it was revoked, or a restore removed it.
     ! grep -q "ACL not found" answer || [ $((now - logged_in_at)) -lt 10 ] || : >header
     next_client
     # Try other clients at once, and then slow down.

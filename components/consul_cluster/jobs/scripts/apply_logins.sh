@@ -1,40 +1,47 @@
 # Make Consul's auth methods, with which pods log in. Those in $LOGINS are named NAMESPACE_ACCOUNT after the only
-# ServiceAccount that they accept. Those in $LOGIN_NAMESPACES accept every ServiceAccount of the namespace with their name,
-# except $RESERVED_NAMES. apply_acls.sh calls `make_logins`, which is idempotent.
+# ServiceAccount that they accept. Those in $NAMESPACE_LOGINS are named NAMESPACE_, and accept every ServiceAccount of that
+# namespace except $RESERVED_NAMES. apply_acls.sh calls `make_logins`, which is idempotent.
+
+# `own LIST`: print the auth methods, or the IDs of the binding rules, that this Job has created.
+own() {
+    echo "$1" | while read -r key value; do
+        case "$key$value" in
+        "Description:$LOGIN_DESCRIPTION") echo "$name" ;;
+        *:) name=${key%:} ;;
+        esac
+    done
+}
 
 # Delete the auth methods that this Job has created and the stack no longer declares, and create or update the others. If Consul
 # deletes an auth method, it also deletes the tokens that pods got by it.
 make_logins() {
     existing=$(consul acl auth-method list) || return
-    echo "$existing" | while read -r key value; do
-        case "$key$value" in
-        "Description:$LOGIN_DESCRIPTION")
-            case " $LOGINS $LOGIN_NAMESPACES " in *" $method "*) continue ;; esac
-            consul acl auth-method delete -name="$method" || return
-            ;;
-        *:) method=${key%:} ;;
-        esac
-    done || return
+    for method in $(own "$existing"); do
+        case " $LOGINS $NAMESPACE_LOGINS " in *" $method "*) continue ;; esac
+        consul acl auth-method delete -name="$method" || return
+    done
     for method in $LOGINS; do
-        make_login "$method" "${method%_*}" "serviceaccount.name==\"${method#*_}\"" || return
+        make_login "$method" "serviceaccount.name==\"${method#*_}\"" || return
     done
     # An annotation of the ServiceAccount may give it any name, which Consul turns into lower case after the selector.
     allowed='serviceaccount.name matches "^[a-z0-9-]+$"'
-    allowed="$allowed and serviceaccount.name not matches \"^($RESERVED_NAMES|.*-sidecar-proxy)$\""
-    for method in $LOGIN_NAMESPACES; do
-        make_login "$method" "$method" "$allowed" || return
+    allowed="$allowed and serviceaccount.name not matches \"^($RESERVED_NAMES)$\""
+    for method in $NAMESPACE_LOGINS; do
+        make_login "$method" "$allowed" || return
     done
-    [ -z "$LOGINS$LOGIN_NAMESPACES" ] || reach_kubernetes "$method"
+    [ -z "$LOGINS$NAMESPACE_LOGINS" ] || reach_kubernetes "$method"
 }
 
-# `make_login METHOD NAMESPACE SELECTOR`: a login gets the service identity with the name of its ServiceAccount.
+# `make_login METHOD SELECTOR`: a login gets the service identity with the name of its ServiceAccount. Other binding rules
+# stay as they are: somebody has added them, or they are this Job's in a stack whose rules have no description.
 make_login() {
     # `put` needs its standard input for the management token.
     auth_method | put "auth-method/$1" /dev/fd/3 3<&0 || return
     rules=$(consul acl binding-rule list -method="$1") || return
-    if [ -z "$rules" ]; then action="create -method=$1"; else action="update -id=${rules%%:*}"; fi
-    consul acl binding-rule $action -bind-type=service -bind-name='${serviceaccount.name}' \
-        -selector="serviceaccount.namespace==\"$2\" and $3"
+    rule=$(own "$rules")
+    if [ "$rule" ]; then action="update -id=$rule"; elif [ "$rules" ]; then return; else action="create -method=$1"; fi
+    consul acl binding-rule $action -description="$LOGIN_DESCRIPTION" -bind-type=service \
+        -bind-name='${serviceaccount.name}' -selector="serviceaccount.namespace==\"${1%_*}\" and $2"
 }
 
 # Print an auth method. The leader asks Kubernetes' API who a pod is, with the token in $ACL_DIR/reviewer.

@@ -13,8 +13,8 @@ declared() {
 # `only_alive`: print TYPE:NAME of each member that is alive in the output of `consul members`.
 only_alive() { while read -r name _ status type _; do [ "$status" != alive ] || echo "$type:$name"; done; }
 
-# `dismiss_clients MEMBERS`: make the stopped clients of a StatefulSet leave that are no longer declared. Such a client
-# does not know whether it comes back. Gossip would take half a minute, so also delete it from the catalog.
+# `dismiss_clients MEMBERS`: the clients of a StatefulSet stop without leaving. Remove those that are no longer declared
+# and no longer answer from gossip, and from the catalog, where they would stay for half a minute.
 dismiss_clients() {
     echo "$1" | grep -E "^${CLIENT_SERVICE%%.*}-[0-9]{1,4} .* (alive|failed) " | while read -r name address _; do
         [ "${name##*-}" -ge "$CLIENTS" ] || continue

@@ -50,12 +50,22 @@ shop_old:
    Description:  consul-cluster login
 """
 
+RULES = """\
+by-hand:
+   AuthMethod:   blog_
+   Description:
+own:
+   AuthMethod:   blog_
+   Description:  consul-cluster login
+"""
 
-def run(folder: Path, failing: str = "none", logins: str = "") -> tuple[int, str, list[str]]:
+
+def run(folder: Path, failing: str = "none", logins: str = "", namespaces: str = "") -> tuple[int, str, list[str]]:
     """Return exit code, output and calls of the script. Calls that match the shell pattern `failing` fail."""
     calls = folder / "calls"
     (folder / "list").write_text(LIST)
     (folder / "methods").write_text(METHODS)
+    (folder / "rules").write_text(RULES)
     for name in ("consul", "curl"):
         write_program(
             folder,
@@ -65,6 +75,7 @@ def run(folder: Path, failing: str = "none", logins: str = "") -> tuple[int, str
             f'case "$*" in "acl token list") cat {folder}/list;; *"policy read"*) echo "ID:   the-id";;'
             f' "acl auth-method list") cat {folder}/methods;; *"--data @/dev/fd/3"*) cat /dev/fd/3 > {folder}/method;;'
             ' *"binding-rule list -method=shop_api") echo rule;; login*) echo "annotation lookup failed"; exit 1;;'
+            f' *"binding-rule list -method=blog_") cat {folder}/rules;;'
             ' *-self*) echo "AccessorID:   own"; echo "SecretID:   secret";; esac',
         )
     fake_clock(folder)
@@ -91,7 +102,7 @@ def run(folder: Path, failing: str = "none", logins: str = "") -> tuple[int, str
         "INITIAL_MANAGEMENT": INITIAL_MANAGEMENT,
         "TIMEOUT": "3",
         "LOGINS": logins,
-        "LOGIN_NAMESPACES": "",
+        "NAMESPACE_LOGINS": namespaces,
         "RESERVED_NAMES": "consul",
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }
@@ -163,9 +174,19 @@ def test_pods_may_log_in_by_declared_methods_only(tmp_path: Path) -> None:
     assert not [call for call in calls if SECRET in call]
     # A method that was made by hand stays, and one with a binding rule gets no second one.
     assert [call.split()[-2] for call in calls if "auth-method delete" in call] == ["-name=shop_old"]
-    (rule,) = [call for call in calls if "binding-rule create" in call]
+    (rule,) = [call for call in calls if "-selector" in call]
     selector = 'serviceaccount.namespace=="shop" and serviceaccount.name=="web"'
-    assert f"-method=shop_web -bind-type=service -bind-name=${{serviceaccount.name}} -selector={selector}" in rule
+    assert "create -method=shop_web " in rule
+    assert f"-bind-type=service -bind-name=${{serviceaccount.name}} -selector={selector}" in rule
+
+
+def test_only_the_own_rule_of_a_namespace_gets_the_reserved_names(tmp_path: Path) -> None:
+    code, _, calls = run(tmp_path, namespaces="blog_")
+    assert code == 0
+    (rule,) = [call for call in calls if "-selector" in call]
+    assert "update -id=own " in rule
+    assert '-selector=serviceaccount.namespace=="blog" and ' in rule
+    assert 'serviceaccount.name not matches "^(consul)$"' in rule
 
 
 @pytest.mark.parametrize("failing", ["*auth-method*", "*binding-rule*", "login*"])

@@ -1,5 +1,6 @@
 """The health check's script, with a fake `consul`."""
 
+import re
 import subprocess
 from pathlib import Path
 
@@ -68,6 +69,7 @@ case $at in *client*) echo '{VALIDITY["CLIENT"]}' ;; *) echo '{VALIDITY["SERVER"
 members*) echo >> {folder}/calls; cat {folder}/members; [ $(wc -l < {folder}/calls) -le {answers} ] || exit {code} ;;
 *raft) cat {folder}/peers ;;
 *autopilot) echo "$*" > {folder}/autopilot ;;
+force-leave*) echo "$2" >> {folder}/dismissed ;;
 esac""",
     )
     fake_clock(folder)
@@ -101,6 +103,15 @@ def test_a_cluster_that_matches_the_declaration_is_healthy(tmp_path: Path) -> No
     assert "healthy" in said
     set_config = "operator autopilot set-config -min-quorum=3 -server-stabilization-time=10s\n"
     assert (tmp_path / "autopilot").read_text() == set_config
+
+
+def test_only_a_client_that_is_removed_and_has_stopped_is_made_to_leave(tmp_path: Path) -> None:
+    removed = "".join(f"consul-client-{n}  10.0.1.{n}:8301  alive  client  1.22.6\n" for n in (1, 2))
+    # Neither the declared client nor the first removed one answers at its address.
+    curl = "case $at in ::10.0.0.4: | ::10.0.1.1:) exit 7 ;; ::* | {*) exit ;; esac"
+    check(tmp_path, MEMBERS + removed, PEERS, curl=curl)
+    assert (tmp_path / "dismissed").read_text() == "consul-client-1\n"
+    assert re.findall("{.*", (tmp_path / "asked").read_text()) == ['{"Node":"consul-client-1"}']
 
 
 @pytest.mark.parametrize(
