@@ -1,6 +1,7 @@
 """The servers' command, with a fake `consul` and `curl`."""
 
 import subprocess
+import time
 from pathlib import Path
 
 import pytest
@@ -84,7 +85,9 @@ def test_only_a_leader_hands_over_before_its_agent_stops(tmp_path: Path, leads: 
     agent = f"trap 'kill $!; sleep 0.2; echo stopped >>{calls}; exit 7' TERM; sleep 20 & touch {runs}; wait"
     process = start(tmp_path, [f'"leader":"{leads}"'], agent)
     wait_for("agent", runs.exists)
+    told = time.monotonic()
     process.terminate()
     assert process.wait(timeout=10) == 7
+    assert time.monotonic() - told > 2, "the pod must refuse connections for a moment"
     *_, call, last = calls.read_text().splitlines()
     assert (call.endswith("/transfer-leader"), last) == (leads == "true", "stopped")
