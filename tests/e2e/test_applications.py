@@ -59,7 +59,7 @@ def test_the_application_of_the_readme_is_gone_before_it_stops(apps: Consul, con
 def test_tags_metadata_ports_and_a_grpc_check(apps: Consul, consul: Consul) -> None:
     rule = 'traefik.http.routers.a.rule=Host(`a.example`, "b.example")'
     named = application(
-        "named", port="http=80, admin=8080", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
+        "named", port="http=80, admin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
     )
     named["spec"]["shareProcessNamespace"] = True
     # An agent is the only gRPC server in the image. It has no health service, and says so by gRPC.
@@ -113,7 +113,7 @@ def test_a_pod_starts_although_it_reaches_nothing(apps: Consul, consul: Consul) 
             for value in ("", "0", "65536", "080", "80\u00a0", "http", "80,81", "a=80,a=81", "a=80,b=80", "A=1")
         ),
         *(("check", value) for value in ("health", "tcp/health", "http://web/health", ":0/a", "/a b")),
-        *(("tags", value) for value in ("[a, b]", "a\f, b")),
+        *(("tags", value) for value in ("[a, b]", "- a\n- b\n", "a\f, b")),
         *(("meta", value) for value in ("team", "team: shop\n", "a.b=c", "consul-a=b")),
     ],
 )

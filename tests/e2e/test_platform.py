@@ -1,12 +1,14 @@
 """A cluster in a namespace of others, with files, variables, containers and configuration of its owner."""
 
 import json
+import time
 from collections.abc import Iterator
 
 import pytest
 
 from tests.support.applications import ABSENCE_SECONDS, instances, watched
 from tests.support.consul import Consul, wait_for
+from tests.support.faults import CLIENT_FAULTS, SETTLE_SECONDS, Fault, Scene
 from tests.support.operations import consul_cluster, rotate
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import ADDITIONS
@@ -101,6 +103,19 @@ def test_instances_stay_while_the_clients_restart(platform: Stack, apps: Consul,
     wait_for("instances at the clients of their nodes", lambda: places() == nodes)
     # Two stacks list the namespace, so the pods are in both catalogs.
     wait_for("instances in the other cluster", lambda: len(instances(consul, "app")) == 3)
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("fault", CLIENT_FAULTS, ids=lambda fault: fault.name)
+def test_instances_stay_when_a_client_is_lost(
+    cluster: LocalKubernetes, platform: Stack, apps: Consul, fault: Fault
+) -> None:
+    own = Consul(platform.kubeconfig, NAMESPACE, platform.outputs()["managementToken"])
+    with watched(own, apps) as seen:
+        fault.cause(Scene.now(cluster, platform, own))
+        time.sleep(2 * SETTLE_SECONDS)
+    print(seen)
+    assert seen.absence <= ABSENCE_SECONDS
 
 
 def test_consul_checks_a_configuration_before_a_server_restarts(platform: Stack) -> None:

@@ -253,11 +253,15 @@ ANYTIME = [
     Fault("every node powered off", 60, every_node_powered_off, absence=60),
 ]
 
-FAULTS = [
-    *ANYTIME,
+CLIENT_FAULTS = [
     Fault("client deleted in order", 0.5, client_deleted()),
     Fault("client deleted by force", 0.5, client_deleted("--force", "--grace-period=0"), short=True),
     Fault("client killed", 0.5, lambda scene: killed(scene, used_client(scene))),
+]
+
+FAULTS = [
+    *ANYTIME,
+    *CLIENT_FAULTS,
     Fault("leader's disk full", 3, full_disk),
     Fault("each node drained in turn", 0.5, drained),
     Fault("rolling update", 0.5, rolled),

@@ -53,7 +53,7 @@ _ALIVE_TIMEOUT_SECONDS = 5
 # Kubernetes creates this file anew with each container, https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
 _TERMINATION_LOG = "/dev/termination-log"
 
-# A client that leaves takes its instances out of the catalog. Their sidecars look every 2 s, and need a moment to
+# A client that leaves takes its instances out of the catalog. Their sidecars look every second, and need a moment to
 # register with another client (applications/README.md).
 _BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep", "5"]}}}
 

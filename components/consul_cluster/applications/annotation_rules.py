@@ -19,6 +19,9 @@ _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2
 # Control characters and spaces, except tabs, line breaks and the ordinary space.
 _INVISIBLE = r"[^\P{Cc}\t\r\n]|[^\PZ ]"
 
+# A YAML block (`|` or `>`) ends with a line break, which begins no second line.
+_SECOND_LINE = r"\n[ \t]*\S"
+
 # An environment variable has at most 128 KiB, and a character up to 4 bytes.
 _MOST_CHARACTERS = 30000
 
@@ -68,8 +71,8 @@ def errors(naming: Naming) -> Iterator[Validation]:
     )
     yield _annotation(
         "tags",
-        "!variables.tags.trim().startsWith('[')",
-        "tags between commas, without brackets, such as v2, public; or one on each line",
+        "!['[', '- '].exists(list, variables.tags.trim().startsWith(list))",
+        "tags between commas, without the brackets or dashes of a YAML list, such as v2, public; or one on each line",
     )
     pair = _matches("item", "[a-zA-Z0-9_-]{1,128} *=.*")
     short = "size(bytes(item.split('=', 2)[1].trim())) <= 512"
@@ -104,8 +107,8 @@ def warnings() -> Iterator[Validation]:
 
 
 def _items(name: str) -> str:
-    """Return the expression for an annotation's lines or, if it has no line break, its parts between commas."""
-    parts = f"variables.{name}.split(variables.{name}.contains('\\n') ? '\\n' : ',')"
+    """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
+    parts = f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')"
     return f"{parts}.map(part, part.trim()).filter(part, part != '')"
 
 

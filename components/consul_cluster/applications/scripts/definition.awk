@@ -15,9 +15,9 @@ function quoted(text,    i, character, result) {
     return "\"" result "\""
 }
 
-# Fill `items` with the lines of a text or, if it has no line break, with its parts between commas. Return their number.
+# Fill `items` with the lines of a text or, if it has only one, with its parts between commas. Return their number.
 function list(text, items,    i, parts, total, count) {
-    total = split(text, parts, index(text, "\n") ? "\n" : ",")
+    total = split(text, parts, text ~ /\n[ \t]*[^ \t\r\n]/ ? "\n" : ",")
     for (i = 1; i <= total; i++) if (trimmed(parts[i]) != "") items[++count] = trimmed(parts[i])
     return count + 0
 }

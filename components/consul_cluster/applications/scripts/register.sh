@@ -34,7 +34,7 @@ next_client() {
 call() {
     method=$1 path=$2
     shift 2
-    code=$(curl --silent --show-error --noproxy '*' --connect-timeout 1 --max-time 15 --cacert ca.pem --header @header \
+    code=$(curl --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 15 --cacert ca.pem --header @header \
         --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' --request "$method" "$@" \
         "$CLIENT_URL/v1/$path" 2>error) || { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
     [ "$code" = 200 ]
@@ -102,7 +102,7 @@ stay_registered() {
     [ "$registered" ] || { register && look; } || return
     if [ $((rounds % 5)) = 0 ]; then
         call PUT "agent/check/pass/$INSTANCE:sidecar" || return
-        # For two minutes, because a client whose container restarts brings its copy back.
+        # For a minute or two, because a client whose container restarts brings its copy back.
         [ "$rounds" -ge 60 ] || remove_copies
     fi
     rounds=$((rounds + 1))
@@ -150,7 +150,8 @@ while [ -z "$ending" ]; do
     refresh 300
     if stay_registered; then
         failures=0
-        [ "$ending" ] || pause 2
+        # With one address, a client may leave without notice, and the instance is missing until the next look.
+        [ "$ending" ] || pause $(($(wc -l <clients) > 1 ? 2 : 1))
     else
         recover
     fi

@@ -28,8 +28,13 @@ def test_tags_and_metadata_arrive_as_written(tags: list[str], meta: dict[str, st
     if "," in "".join([*tags, *meta.values()]):
         separator = "\n"
     pairs = [f"{key} = {value}" for key, value in meta.items()]
-    found = definition(TAGS=separator.join([*tags, ""]), META=separator.join([*pairs, ""]))
+    found = definition(TAGS=separator.join(["", *tags, ""]), META=separator.join(["", *pairs, ""]))
     assert (found["Tags"], found["Meta"]) == (tags, meta | {"pod-name": "a", "k8s-namespace": "b"})
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\n \n"])
+def test_the_end_of_a_yaml_block_keeps_the_commas(end: str) -> None:
+    assert definition(TAGS=f"a, b{end}")["Tags"] == ["a", "b"]
 
 
 @given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS)
