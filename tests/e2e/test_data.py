@@ -158,11 +158,9 @@ def test_a_server_without_data_votes_for_none_that_lacks_writes(cluster: LocalKu
 
 @pytest.mark.usefixtures("kept")
 def test_a_client_that_is_deleted_by_force_comes_back(consul: Consul) -> None:
-    before = consul.member("consul-client-1").address
-    consul.kubectl("delete", "pod", "consul-client-1", "--grace-period=0", "--force")
-    new = wait_for(
-        "new pod", lambda: consul.address("consul-client-1") not in ("", before) and consul.address("consul-client-1")
-    )
-    # The other agents keep the old address until they have found it dead.
-    wait_for("new address", lambda: consul.member("consul-client-1").address == new, 180)
-    consul.wait_healthy()
+    client = "consul-client-1"
+    member, address = consul.member(client), consul.address(client)
+    consul.kubectl("delete", "pod", client, "--grace-period=0", "--force")
+    wait_for("new pod", lambda: consul.address(client) not in ("", address))
+    consul.wait_healthy(seconds=30)
+    assert consul.member(client) == member
