@@ -46,9 +46,9 @@ def test_a_lost_state_is_recreated(production: Stack, consul: Consul) -> None:
 
     adopt = ("adopt", production.name, "--yes", "--config-file", production.settings_file)
     assert "CA 2 signs" in consul_cluster(production, *adopt)
-    # New certificates, and the Jobs that check them.
-    patches = {"SecretPatch consul", "SecretPatch consul-client"}
-    assert changes(production) == patches | {"Job consul-acl", "Job consul-health"}
+    # New certificates, also for sidecars, and the Jobs that check them.
+    certificates = {"SecretPatch consul", "SecretPatch consul-client", "ConfigMap consul-registration"}
+    assert changes(production) == certificates | {"Job consul-acl", "Job consul-health"}
     # This cluster saves no snapshots, so it does not have their password.
     new = {"caCertificate", "serverCertificateExpiry", "snapshotPassword"}
     assert {name for name, value in production.outputs().items() if value != outputs[name]} == new

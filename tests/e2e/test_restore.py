@@ -155,6 +155,8 @@ def test_a_restore_creates_tokens_without_a_job_and_as_the_platform_demands(
         consul_cluster(stack, "restore", stack.name, tmp_path / "a.snap", "--yes")
     assert own_tokens(consul) == before
     consul.wait_healthy()
+    # The previews of other tests would list the deleted Job.
+    stack.up()
 
 
 def test_a_refused_pod_is_reported_before_anything_changes(consul: Consul, stack: Stack, file: Path) -> None:

@@ -68,7 +68,8 @@ _IMAGE = _text(r"([a-zA-Z0-9.-]{1,9}(:[0-9]{1,5})?/)?[a-z0-9._/-]{1,12}:[\w.-]{1
 _PATH = _text(r"(/[A-Za-z0-9._-]{1,9}){1,4}")
 _CPU = _text(r"[0-9]{1,5}(\.[0-9]{1,4})?[mk]?")
 _SIZE = _text(r"[0-9]{1,8}(\.[0-9]{1,4})?([kMGTPE]i?|e[0-9])")
-_SCHEDULE = _text(r"(\*|[0-5]?[0-9])(/[0-9]{1,2})? (\*|1?[0-9]-[12][0-9]) [*1-9] (\*|1?[0-9],[0-9]) [*0-7]")
+# Without the weekday 7, for which the program sends 0.
+_SCHEDULE = _text(r"(\*|[0-5]?[0-9])(/[0-9]{1,2})? (\*|1?[0-9]-[12][0-9]) [*1-9] (\*|1?[0-9],[0-9]) [*0-6]")
 _CIDR = st.tuples(st.ip_addresses(), st.integers(0, 32)).map(lambda pair: str(ip_network(pair, strict=False)))
 _TOLERATION = st.fixed_dictionaries(
     {"operator": st.sampled_from(["Exists", "Equal"])},
