@@ -43,6 +43,7 @@ def small(cluster: LocalKubernetes, outside: Outside, tmp_path: Any) -> Iterator
         stack.pulumi("destroy", "--yes", "--skip-preview")
 
 
+@pytest.mark.soak
 def test_an_agent_outside_kubernetes_registers_a_service(
     cluster: LocalKubernetes, small: Stack, outside: Outside
 ) -> None:

@@ -140,10 +140,12 @@ def test_up_restores_the_servers_that_somebody_removed(stack: Stack, consul: Con
     stack.preview("--expect-no-changes")
 
 
+@pytest.mark.soak
 def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul: Consul) -> None:
     check_way_back(stack, consul)
 
 
+@pytest.mark.soak
 def test_status_says_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
 

@@ -48,6 +48,7 @@ def servers_in_state(
         stack.pulumi("stack", "import", "--file", str(original))
 
 
+@pytest.mark.soak
 def test_after_an_interrupted_update_the_running_servers_are_counted(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

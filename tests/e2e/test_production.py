@@ -64,6 +64,7 @@ def moved(production: Stack) -> Consul:
     return Consul(production.kubeconfig, "production", production.outputs()["managementToken"])
 
 
+@pytest.mark.soak
 def test_a_snapshot_moves_all_data_to_another_cluster(
     consul: Consul, stack: Stack, production: Stack, moved: Consul, tmp_path: Path
 ) -> None:

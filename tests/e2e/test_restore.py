@@ -142,6 +142,7 @@ def own_tokens(consul: Consul) -> dict[str, str]:
     }
 
 
+@pytest.mark.soak
 def test_a_restore_creates_tokens_without_a_job_and_as_the_platform_demands(
     consul: Consul, stack: Stack, tmp_path: Path
 ) -> None:

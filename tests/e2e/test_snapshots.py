@@ -133,6 +133,7 @@ def stored(cluster: LocalKubernetes, script: str) -> str:
     return cluster.kubectl.run("exec", f"--namespace={S3}", S3, "--container=shell", "--", "sh", "-c", script)
 
 
+@pytest.mark.soak
 def test_a_scheduled_snapshot_can_be_restored(
     scheduled: Stack, cluster: LocalKubernetes, backed_up: Consul, tmp_path: Path
 ) -> None:
