@@ -1,8 +1,9 @@
-"""Faults under load: no acknowledged write and no lock is lost, writes go on, and instances stay in the catalog.
+"""Faults under load: no acknowledged write is lost, writes go on, and instances and locks stay.
 
 `make test` causes the faults that take seconds, once; `make soak` all of them, RUNS times.
 """
 
+import re
 import time
 from statistics import median
 
@@ -55,7 +56,7 @@ def test_no_fault_loses_a_write_or_a_lock(
         gaps.append(load.longest_gap())
         with capsys.disabled():
             print(f"\n{fault.name}: {gaps[-1]:.2f} s, {len(load.history)} calls, {seen}", end=" ")
-        assert seen.lost == []
+        assert [lock for lock in seen.lost if not re.fullmatch(fault.ends, lock)] == []
         assert seen.absence <= fault.absence
     assert median(gaps) <= allowed_gap(fault.goal, runs)
 

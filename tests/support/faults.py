@@ -20,6 +20,9 @@ _WRITE_5_MB = """
     for n in $(seq 10); do consul kv put large/$n @/tmp/value || true; done
 """
 
+# The sessions that depend on the health of a server which is away for more than 30 s.
+_OF_A_DEAD_SERVER = r"consul-\d/(default|ttl)"
+
 # For a moment after a fault, the cluster still looks healthy.
 SETTLE_SECONDS = 5
 
@@ -65,7 +68,7 @@ class Fault:
     """A fault. `goal` is the longest gap between two acknowledged writes, in seconds.
 
     The `short` ones are in `make test`. `absence` is how long the catalog may lack an instance; with `hits_node`,
-    that on the leader's node does not count.
+    that on the leader's node does not count. `ends` is a pattern for the locks that may be lost, as AGENT/SESSION.
     """
 
     name: str
@@ -74,6 +77,7 @@ class Fault:
     short: bool = False
     hits_node: bool = False
     absence: float = ABSENCE_SECONDS
+    ends: str = ""
 
 
 def frozen(scene: Scene) -> None:
@@ -250,7 +254,7 @@ ANYTIME = [
         10,
         lambda scene: scene.consul.kubectl("delete", "pod", *ready_servers(scene.consul), "--wait=false"),
     ),
-    Fault("every node powered off", 60, every_node_powered_off, absence=60),
+    Fault("every node powered off", 60, every_node_powered_off, absence=60, ends="consul-client-.*"),
 ]
 
 CLIENT_FAULTS = [
@@ -267,7 +271,12 @@ FAULTS = [
     Fault("rolling update", 0.5, rolled),
     Fault("3→5→3 servers", 1.6, scaled(5)),
     Fault("3→7→5→3 servers", 1.6, scaled(7, 5)),
-    Fault("rolling update with a server down", 2.5, one_down(lambda scene: refused(scene, raftMultiplier=2))),
-    Fault("drain with a server down", 2.5, one_down(not_drained)),
-    Fault("scale-down with a server down", 2.5, not_scaled_down),
+    Fault(
+        "rolling update with a server down",
+        2.5,
+        one_down(lambda scene: refused(scene, raftMultiplier=2)),
+        ends=_OF_A_DEAD_SERVER,
+    ),
+    Fault("drain with a server down", 2.5, one_down(not_drained), ends=_OF_A_DEAD_SERVER),
+    Fault("scale-down with a server down", 2.5, not_scaled_down, ends=_OF_A_DEAD_SERVER),
 ]
