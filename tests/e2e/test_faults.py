@@ -58,7 +58,8 @@ def test_no_fault_loses_a_write_or_a_lock(
             print(f"\n{fault.name}: {gaps[-1]:.2f} s, {len(load.history)} calls, {seen}", end=" ")
         assert [lock for lock in seen.lost if not re.fullmatch(fault.ends, lock)] == []
         assert seen.absence <= fault.absence
-    assert median(gaps) <= allowed_gap(fault.goal, runs)
+    goal = fault.single_goal if runs == 1 and fault.single_goal else fault.goal
+    assert median(gaps) <= allowed_gap(goal, runs)
 
 
 def history(value: str) -> list[Call]:

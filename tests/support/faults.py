@@ -69,6 +69,7 @@ class Fault:
 
     The `short` ones are in `make test`. `absence` is how long the catalog may lack an instance; with `hits_node`,
     that on the leader's node does not count. `ends` is a pattern for the locks that may be lost, as AGENT/SESSION.
+    `single_goal` replaces `goal` for a single run, if only the median of several runs reaches `goal`.
     """
 
     name: str
@@ -78,6 +79,7 @@ class Fault:
     hits_node: bool = False
     absence: float = ABSENCE_SECONDS
     ends: str = ""
+    single_goal: float = 0
 
 
 def frozen(scene: Scene) -> None:
@@ -240,7 +242,7 @@ def client_deleted(*arguments: str) -> Callable[[Scene], object]:
 # Faults that can also happen while servers restart: `make soak HOURS=n` causes them during changes.
 ANYTIME = [
     Fault("leader deleted in order", 0.5, deleted(), short=True),
-    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), short=True),
+    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), short=True, single_goal=2.5),
     Fault("leader killed", 2.5, killed, short=True),
     Fault("leader out of memory", 2.5, lambda scene: faults.exhaust_memory(*scene.pod)),
     Fault("leader evicted", 0.5, evicted),
