@@ -134,6 +134,7 @@ def test_a_listed_name_belongs_to_its_namespace(shops: tuple[Consul, Consul], st
     web = (account("web"), application("web", port="8080"))
     renamed = account("renamed", **{"consul.hashicorp.com/service-name": "Web"})
     with running(shop, *web), running(other, *web, renamed, application("renamed", port="8080")):
+        assert "initContainers" in shop.objects("pods", "--selector=app=web")[0]["spec"], "the update ended too early"
         for name in ("web", "renamed"):
             wait_for("refusal", lambda name=name: "may not log in" in other.kubectl("logs", name, "--all-containers"))
         found = wait_for("instance", lambda: instances(consul, "web"))

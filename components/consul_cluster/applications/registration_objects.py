@@ -1,5 +1,6 @@
 """The objects with which the pods of other projects register: a ConfigMap for sidecars, and admission policies."""
 
+import asyncio
 import json
 from typing import Any
 
@@ -21,6 +22,10 @@ _MISSING_API = (
     "you can instead list the pods' ServiceAccounts in serviceLogins, and add the sidecar to the pods with "
     "consul_cluster.registration_sidecar: docs/applications.md, Without admission policies"
 )
+
+# An API server reads changed policies once a second, and no status says when: Kubernetes'
+# apiserver/pkg/admission/plugin/policy/generic/policy_source.go.
+_IN_EFFECT_SECONDS = 3
 
 
 def create_registration(
@@ -48,9 +53,21 @@ def create_registration(
     denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming)), "Deny", opts)
     _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
-    mutating = _create_policy(cluster, "sidecar", mutating_spec(namespaces, sidecar), None, after_health)
+    last = _until_in_effect(naming.registration, after_health)
+    mutating = _create_policy(cluster, "sidecar", mutating_spec(namespaces, sidecar), None, last)
     if pulumi.runtime.is_dry_run():
         pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
+
+
+def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    """Return options with which the update waits for a changed policy, so that the next pod gets the sidecar."""
+
+    async def wait(_args: pulumi.ResourceHookArgs) -> None:
+        await asyncio.sleep(_IN_EFFECT_SECONDS)
+
+    hook = pulumi.ResourceHook(name, wait)
+    hooks = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
+    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks))
 
 
 def _check_api(policy: Any, *others: Any) -> None:
