@@ -39,6 +39,6 @@ trap stop TERM INT
 trap 'kill -HUP "$agent"' HUP
 # A signal ends `wait`, although the agent still runs.
 while wait "$agent"; code=$?; kill -0 "$agent" 2>/dev/null; do :; done
-# Refuse connections for a moment, so that the leader calls less often when the pod's network goes: README.md, Restart.
-[ -z "${stopping-}" ] || sleep 2
+# Refuse connections for a moment, so that a leader calls less often when the pod's network goes: README.md, Restart.
+[ -z "${stopping-}" ] || ! leader || sleep 2
 exit "$code"

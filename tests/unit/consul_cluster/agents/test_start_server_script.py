@@ -79,15 +79,25 @@ def test_a_server_that_waits_starts_when_the_cluster_may_start_anew(tmp_path: Pa
     assert (tmp_path / "calls").read_text().splitlines()[-1] == AGENT
 
 
-@pytest.mark.parametrize("leads", ["true", "false"])
-def test_only_a_leader_hands_over_before_its_agent_stops(tmp_path: Path, leads: str) -> None:
-    runs, calls = tmp_path / "runs", tmp_path / "calls"
-    agent = f"trap 'kill $!; sleep 0.2; echo stopped >>{calls}; exit 7' TERM; sleep 20 & touch {runs}; wait"
-    process = start(tmp_path, [f'"leader":"{leads}"'], agent)
+def stopped(folder: Path, answer: str) -> tuple[list[str], float]:
+    """Stop a server whose agent runs. Return the calls, and the seconds from the agent's end to that of the command."""
+    runs, ended, calls = folder / "runs", folder / "ended", folder / "calls"
+    stop = f"kill $!; sleep 0.2; echo stopped >>{calls}; touch {ended}; exit 7"
+    process = start(folder, [answer], f"trap '{stop}' TERM; sleep 20 & touch {runs}; wait")
     wait_for("agent", runs.exists)
-    told = time.monotonic()
     process.terminate()
     assert process.wait(timeout=10) == 7
-    assert time.monotonic() - told > 2, "the pod must refuse connections for a moment"
-    *_, call, last = calls.read_text().splitlines()
-    assert (call.endswith("/transfer-leader"), last) == (leads == "true", "stopped")
+    return calls.read_text().splitlines(), time.time() - ended.stat().st_mtime
+
+
+@pytest.mark.parametrize("leads", ["true", "false"])
+def test_only_a_leader_hands_over_before_its_agent_stops(tmp_path: Path, leads: str) -> None:
+    calls, _ = stopped(tmp_path, f'"leader":"{leads}"')
+    assert calls[calls.index("stopped") - 1].endswith("/transfer-leader") == (leads == "true")
+
+
+@pytest.mark.parametrize("answer", [LEADER, NO_LEADER])
+def test_the_pod_stays_for_a_moment_if_the_others_have_a_leader(tmp_path: Path, answer: str) -> None:
+    calls, seconds = stopped(tmp_path, answer)
+    assert calls[-2:] == ["stopped", QUESTION]
+    assert (seconds >= 2) == (answer == LEADER)
