@@ -169,7 +169,10 @@ class _Api:
             self.connection = HTTPSConnection("127.0.0.1", self.servers[0].port, timeout=1.5, context=trust)
         try:
             self.connection.request(method, f"/v1/{path}", body and json.dumps(body), {"X-Consul-Token": self.token})
-            return json.load(self.connection.getresponse())
+            answer = self.connection.getresponse()
+            text = answer.read()
+            # A session that has ended is no reason to leave a server that works.
+            return None if answer.status == 404 else json.loads(text)
         except (OSError, HTTPException, ValueError):
             self.close()
             self.servers.rotate()
