@@ -10,10 +10,12 @@ own_url=$3
 # Needs no token: without a leader, a server that has restarted may not know it.
 answers() { curl --silent --max-time 5 --output /dev/null "$own_url/v1/status/leader"; }
 # `answering LINES`: print the lines of the servers that answer at their Service. Autopilot takes a dead server for healthy
-# until gossip finds it dead. No secret is sent, and certificates may have expired.
+# until gossip finds it dead. No secret is sent, and certificates may have expired. If the name is unknown (6), as while
+# the namespace is deleted, autopilot decides.
 answering() {
     echo "$1" | while read -r name rest; do
-        curl --silent --insecure --max-time 2 --output /dev/null "https://$name.${SERVERS#*.}/" && echo "$name $rest" &
+        { curl --silent --insecure --max-time 2 --output /dev/null "https://$name.${SERVERS#*.}/" || [ $? = 6 ]; } &&
+            echo "$name $rest" &
     done
 }
 # Autopilot may not know a new leader for 2 s.

@@ -70,6 +70,11 @@ def test_a_server_waits_for_one_that_autopilot_has_not_found_dead(tmp_path: Path
     assert run(tmp_path, 1, f"cat {tmp_path}/state", "", answers=answers) == ([], 20)
 
 
+def test_a_server_does_not_wait_for_services_that_are_deleted(tmp_path: Path) -> None:
+    write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter"), autopilot_server(2, "voter")])
+    assert run(tmp_path, 1, f"cat {tmp_path}/state", "", answers="exit 6") == ([], 0)
+
+
 def test_a_leader_hands_over(tmp_path: Path) -> None:
     assert stop(tmp_path, me=0, voters=3) == ([TRANSFER], 0)
 
