@@ -56,11 +56,12 @@ def _inputs(resource: Mapping[str, Any], names: Mapping[str, str]) -> list[str]:
     inputs: dict[str, Any] = resource.get("inputs", {})
     if not resource["custom"]:
         return [f"props={_expression(inputs, '')}"]
+    dependencies = resource.get("propertyDependencies", {})
     left_out = {"__defaults", *inputs.get("__defaults", ())}
     if resource["type"].startswith("kubernetes:"):
         left_out |= _OF_KIND
     return [
-        f"{_snake_case(key)}={_expression(value, _unknown(resource['propertyDependencies'].get(key), names))}"
+        f"{_snake_case(key)}={_expression(value, _unknown(dependencies.get(key), names))}"
         for key, value in inputs.items()
         if key not in left_out
     ]
