@@ -131,7 +131,7 @@ config:
     default:
     - 1
   serviceKeys:
-    description: The generations of the tokens of serviceTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens of serviceTokens, accessTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
   snapshotSchedule:
@@ -179,6 +179,9 @@ config:
   serviceLogins:
     description: The Kubernetes ServiceAccounts of other projects whose pods may log in to Consul. They get a token that may register the service with the name of the ServiceAccount
     default: []
+  accessTokens:
+    description: The tokens of other programs, by name, each with its rules, and with the ServiceAccounts whose pods may log in for a token with these rules
+    default: {}
   registerPods:
     description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
     default: false

@@ -75,7 +75,9 @@ def _property(spec: Schema) -> Schema:
     It is `plain`, because settings are validated before any resource's output is known.
     """
     if "anyOf" in spec:
-        (spec,) = [each for each in spec["anyOf"] if each != {"type": "null"}]
+        spec, *others = [each for each in spec["anyOf"] if each != {"type": "null"}]
+        if others:
+            return {"oneOf": [*map(_property, [spec, *others])], "plain": True}
     if "$ref" in spec:
         return {"$ref": f"#/types/{_token(spec['$ref'].rpartition('/')[2])}", "plain": True}
     if spec.get("additionalProperties") is True:

@@ -17,7 +17,7 @@ from pydantic.alias_generators import to_camel
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, outside_token, service_tokens
+from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
 from consul_cluster.consul.agent_config import HTTPS_PORT, render
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.identity import DAEMON_SET
@@ -57,6 +57,11 @@ class Parts:
         # Reversed, because the last of several entries with the same key wins.
         declared = list(service_tokens(self.cluster.settings))
         return self._tokens.apply(lambda by_name: {token.service: by_name[token.name] for token in reversed(declared)})
+
+    def access_tokens(self) -> pulumi.Output[dict[str, str]]:
+        """Return the token of each entry of the setting `accessTokens`, by the entry's name."""
+        names = self.cluster.settings.access_tokens
+        return self._tokens.apply(lambda by_name: {name: by_name[access_token(name)] for name in names})
 
     def outside_agents(self) -> pulumi.Output[dict[str, str]]:
         """Return the configuration file of each agent in the setting `outsideAgents`, by the agent's name."""
@@ -189,6 +194,9 @@ class Outputs:
         metadata=_secret(
             "The token of each service in the setting `serviceTokens`, by the service's name.", Parts.service_tokens
         )
+    )
+    access_tokens: pulumi.Output[dict[str, str]] = field(
+        metadata=_secret("The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens)
     )
     outside_agents: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(

@@ -31,6 +31,8 @@ RECOVERY = "recovery"
 GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
 
+_POLICY_PREFIX = "consul-cluster-"
+
 _READ = '"" { policy = "read" }\n'
 _READ_CATALOG = f"node_prefix {_READ}service_prefix {_READ}"
 
@@ -77,7 +79,7 @@ class Token:
     @property
     def own_policy(self) -> str:
         """Return the name of the token's own policy."""
-        return f"consul-cluster-{self.name}"
+        return _POLICY_PREFIX + self.name
 
 
 MANAGEMENT = "management"
@@ -89,7 +91,8 @@ def all_tokens(naming: Naming, settings: Settings) -> dict[str, Token]:
     """Return the tokens of a cluster by name; none without ACLs."""
     if not settings.acl_enabled:
         return {}
-    return {token.name: token for token in (*_own_tokens(naming, settings), *service_tokens(settings))}
+    tokens = (*_own_tokens(naming, settings), *service_tokens(settings), *_access_tokens(settings))
+    return {token.name: token for token in tokens}
 
 
 def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
@@ -128,10 +131,26 @@ def service_tokens(settings: Settings) -> Iterator[Token]:
         yield Token(f"service-{entry}", settings.service_keys, service=entry.partition("/")[0])
 
 
-def login_methods(logins: Iterable[str]) -> list[str]:
-    """Return the name of Consul's auth method for each entry of `serviceLogins`, such as `shop_web` for `shop/web`.
+def access_token(name: str) -> str:
+    """Return the name of the token of an entry of `accessTokens`."""
+    return f"access-{name}"
 
-    Neither the namespace nor the ServiceAccount has an underscore in its name, so the names are unique.
+
+ACCESS_POLICY_PREFIX = _POLICY_PREFIX + access_token("")
+"""The beginning of the name of the policy of each entry of `accessTokens`. The entry's name follows."""
+
+
+def _access_tokens(settings: Settings) -> Iterator[Token]:
+    """Yield a token for each entry of `accessTokens`."""
+    for name, entry in settings.access_tokens.items():
+        rules = (f'{resource}_prefix "{prefix}" {{ policy = "{level}" }}\n' for resource, prefix, level in entry.rules)
+        yield Token(access_token(name), settings.service_keys, "".join(rules))
+
+
+def login_methods(logins: Iterable[str]) -> list[str]:
+    """Return the name of Consul's auth method for each login, such as `shop_web` for `shop/web`.
+
+    No namespace, ServiceAccount or entry of `accessTokens` has an underscore in its name, so the names are unique.
     """
     return [entry.replace("/", "_") for entry in logins]
 

@@ -11,7 +11,13 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods, namespace_methods
+from consul_cluster.consul.acl_tokens import (
+    ACCESS_POLICY_PREFIX,
+    INITIAL_MANAGEMENT,
+    LOGIN_DESCRIPTION,
+    login_methods,
+    namespace_methods,
+)
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
@@ -48,6 +54,8 @@ def create_acl_job(
         "LOGINS": " ".join(login_methods(settings.service_logins)),
         # Separate from LOGINS, because a variable has at most 128 KiB.
         "NAMESPACE_LOGINS": " ".join(namespace_methods(settings.login_namespaces)),
+        "ACCESS_LOGINS": " ".join(login_methods(settings.access_logins)),
+        "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }

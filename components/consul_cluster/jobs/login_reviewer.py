@@ -37,7 +37,7 @@ def create_reviewer(cluster: Cluster, opts: pulumi.ResourceOptions) -> Secret:
                 "api_groups": [""],
                 "resources": ["serviceaccounts"],
                 # An empty list allows every name.
-                "resource_names": [] if settings.login_namespaces else settings.login_services,
+                "resource_names": [] if settings.login_namespaces else settings.login_accounts,
                 "verbs": ["get"],
             },
         ],

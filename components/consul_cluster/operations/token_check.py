@@ -40,6 +40,8 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
 def _login_problems(cluster: RecordedCluster, server: Server) -> Iterator[str]:
     """Yield what is wrong with the auth methods with which pods log in."""
     declared = {*login_methods(cluster.settings.get("serviceLogins", ()))}
+    for name, token in cluster.settings.get("accessTokens", {}).items():
+        declared |= {*login_methods(f"{login}/{name}" for login in token["logins"])}
     if cluster.settings.get("registerPods"):
         declared |= {*namespace_methods(cluster.settings["clientNamespaces"])}
     existing = {

@@ -3,13 +3,17 @@
 import re
 from collections.abc import Iterator
 from functools import partial
+from itertools import islice
 from typing import Annotated
 
 from pydantic import AfterValidator
 
+from consul_cluster.settings.access_rules import ACCESS_ALLOWED, AccessToken, Account
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
+from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded
 from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import Label, Word, at_most, distinct, matching, only
 from consul_cluster.settings.written_forms import UUID
 
@@ -22,6 +26,9 @@ def _is_foreign_service(text: str) -> bool:
 # They are one environment variable of a Job, with at most 128 KiB.
 _MOST_LOGINS = 1000
 
+# In the name of an auth method: validAuthMethodName in Consul's acl/validation.go.
+_MOST_METHOD_CHARACTERS = 128
+
 _NOT_CONSUL = "a service other than consul"
 
 ServiceToken = Annotated[
@@ -30,11 +37,8 @@ ServiceToken = Annotated[
     only(_is_foreign_service, _NOT_CONSUL),
     only(lambda text: not re.match(UUID, text), "the name of a service, not its token"),
 ]
-ServiceLogin = Annotated[
-    Word,
-    matching(f"{LABEL}/{LABEL}", f"NAMESPACE/SERVICEACCOUNT, each of {LABEL_ALLOWED}"),
-    only(lambda text: _is_foreign_service(text.partition("/")[2]), _NOT_CONSUL),
-]
+ServiceLogin = Annotated[Account, only(lambda text: _is_foreign_service(text.partition("/")[2]), _NOT_CONSUL)]
+AccessTokens = dict[Label, AccessToken]
 
 
 class AccessSettings(Topic):
@@ -80,6 +84,19 @@ class AccessSettings(Topic):
             change=Change("in place, restarts no pod; removing an entry revokes the tokens that its pods have"),
         ),
     ] = ()
+    access_tokens: Annotated[
+        AccessTokens,
+        Setting(
+            purpose="The tokens of other programs, by name, each with its rules, and with the ServiceAccounts whose "
+            "pods may log in for a token with these rules",
+            allowed=ACCESS_ALLOWED,
+            change=Change(
+                "in place, restarts no pod; other rules keep the token; removing an entry or a login revokes its tokens"
+            ),
+            # It has rules, and no token. As a secret, it would hide every text with "read" in it.
+            secret=False,
+        ),
+    ] = {}
     register_pods: Annotated[
         bool,
         Setting(
@@ -96,9 +113,19 @@ class AccessSettings(Topic):
         return self.client_namespaces if self.register_pods and self.acl_enabled else ()
 
     @property
+    def access_logins(self) -> list[str]:
+        """Return each login of `access_tokens` as NAMESPACE/SERVICEACCOUNT/NAME."""
+        return [f"{login}/{name}" for name, token in self.access_tokens.items() for login in token.logins]
+
+    @property
     def has_logins(self) -> bool:
         """Return whether any pod may log in."""
-        return bool(self.service_logins or self.login_namespaces)
+        return bool(self.service_logins or self.access_logins or self.login_namespaces)
+
+    @property
+    def login_accounts(self) -> list[str]:
+        """Return the names of the ServiceAccounts in `service_logins` and `access_tokens`, sorted."""
+        return sorted({entry.split("/")[1] for entry in (*self.service_logins, *self.access_logins)})
 
     @property
     def login_services(self) -> list[str]:
@@ -110,11 +137,24 @@ class AccessSettings(Topic):
             yield Conflict(["register_pods"], "add the namespaces of the pods to clientNamespaces")
         if self.production and not self.acl_enabled:
             yield Conflict(["acl_enabled"])
-        for name in ("service_tokens", "service_logins"):
+        for name in ("service_tokens", "service_logins", "access_tokens"):
             if getattr(self, name) and not self.acl_enabled:
                 yield Conflict([name], "aclEnabled is false, so Consul has no tokens: remove one of the settings")
+        if self.acl_enabled:
+            yield from islice(self._unusable_logins(), 1)
+
+    def _unusable_logins(self) -> Iterator[Conflict]:
         callers = {*self.client_namespaces}
         for index, login in enumerate(self.service_logins):
-            if self.acl_enabled and (namespace := login.partition("/")[0]) not in callers:
+            if (namespace := login.partition("/")[0]) not in callers:
                 yield Conflict(["service_logins"], f"add {namespace} to clientNamespaces", f"[{index}]", login)
-                return
+        for name, token in self.access_tokens.items():
+            for index, login in enumerate(token.logins):
+                path = f"{as_path(name)}.logins[{index}]"
+                if (namespace := login.partition("/")[0]) not in callers:
+                    yield Conflict(["access_tokens"], f"add {namespace} to clientNamespaces", path, login)
+                elif len(f"{login}/{name}") > _MOST_METHOD_CHARACTERS:
+                    reason = f"with the token's name, it may have at most {_MOST_METHOD_CHARACTERS - 1} characters"
+                    yield Conflict(["access_tokens"], reason, path, login)
+        if (count := len(self.access_logins)) > _MOST_LOGINS:
+            yield Conflict(["access_tokens"], f"it has {count} logins; at most {_MOST_LOGINS}", value=NOT_SHOWN)

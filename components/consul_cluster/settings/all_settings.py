@@ -11,6 +11,7 @@ from typing import Self
 from pydantic import model_validator
 
 from consul_cluster.identity import DAEMON_SET
+from consul_cluster.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings
@@ -22,7 +23,7 @@ from consul_cluster.settings.monitoring_settings import MonitoringSettings
 from consul_cluster.settings.network_settings import NetworkSettings, first_misfit
 from consul_cluster.settings.parsing import ParsedSettings
 from consul_cluster.settings.pod_settings import PodSettings
-from consul_cluster.settings.problems import Problem, SettingsError
+from consul_cluster.settings.problems import NOT_SHOWN, Problem, SettingsError
 from consul_cluster.settings.scheduling_settings import SchedulingSettings
 from consul_cluster.settings.server_settings import ServerSettings
 from consul_cluster.settings.snapshot_settings import SnapshotSettings
@@ -31,6 +32,9 @@ from consul_cluster.settings.value_types import MOST_ENTRIES
 
 # Few nodes have so many cores, so such a request probably lacks its unit.
 _DOUBTFUL_CORES = 100
+
+# The first version of Consul in which a login can get a policy: https://github.com/hashicorp/consul/pull/19499
+_BINDS_POLICIES = (1, 18)
 
 
 # Pydantic puts the fields of the last class first, so the topics are in reverse order.
@@ -86,9 +90,15 @@ class Settings(
             else:
                 agent, address = [*outside.items()][index - len(addresses)]
                 yield Conflict(["outside_agents"], reason, f".{agent}", address)
-        if (tokens := len(self.service_tokens) + len(outside)) > MOST_ENTRIES:
-            reason = f"serviceTokens and outsideAgents have {tokens} entries together; at most {MOST_ENTRIES}"
-            yield Conflict(["service_tokens"], reason)
+        yield from self._token_conflicts()
+
+    def _token_conflicts(self) -> Iterator[Conflict]:
+        if (tokens := len(self.service_tokens) + len(self.access_tokens) + len(self.outside_agents)) > MOST_ENTRIES:
+            reason = f"serviceTokens, accessTokens and outsideAgents have {tokens} entries together"
+            yield Conflict(["service_tokens", "access_tokens"], f"{reason}; at most {MOST_ENTRIES}")
+        if self.access_logins and () < tag_version(self.image) < _BINDS_POLICIES:
+            reason = "logins need Consul 1.18 or later: upgrade image first, or remove them"
+            yield Conflict(["access_tokens"], reason, value=NOT_SHOWN)
 
     def _unfit_for_new_cluster(self) -> Iterator[Conflict]:
         for topic in _TOPICS:

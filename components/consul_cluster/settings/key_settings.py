@@ -119,7 +119,9 @@ class KeySettings(Topic):
     ] = (1,)
     agent_keys: Annotated[Generations, token_generations("the tokens of agents, DNS and the health check")] = (1,)
     metrics_keys: Annotated[Generations, token_generations("the metrics token")] = (1,)
-    service_keys: Annotated[Generations, token_generations("the tokens of serviceTokens and outsideAgents")] = (1,)
+    service_keys: Annotated[
+        Generations, token_generations("the tokens of serviceTokens, accessTokens and outsideAgents")
+    ] = (1,)
 
     @property
     def generations(self) -> dict[str, list[int]]:

@@ -47,6 +47,14 @@ remove_tokens() {
     done
 }
 
+# Delete the policies of entries that accessTokens no longer has. Consul prints each policy's name with a colon.
+remove_policies() {
+    policies=$(consul acl policy list) || return
+    for policy in $(echo "$policies" | sed -n "s/^\($ACCESS_POLICY_PREFIX.*\):$/\1/p"); do
+        [ -e "$ACL_DIR/policies/$policy.json" ] || consul acl policy delete -name "$policy" || return
+    done
+}
+
 make_all() {
     choose_management_token || return
     for file in "$ACL_DIR"/policies/*.json; do
@@ -55,7 +63,7 @@ make_all() {
     for file in "$ACL_DIR"/tokens/*.json; do
         make_token "$file" || return
     done
-    remove_tokens && make_logins
+    remove_tokens && remove_policies && make_logins
 }
 
 deadline=$(($(date +%s) + TIMEOUT))

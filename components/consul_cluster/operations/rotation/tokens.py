@@ -67,8 +67,8 @@ def rotate_tokens(target: Target, server: Server, settings: Sequence[str]) -> st
         if any(set(cluster.generations(setting)) - set(generations) for setting, generations in step.items()):
             target.wait_for_others(
                 "Before the old tokens are revoked, all programs must use the new outputs managementToken, "
-                "metricsToken and serviceTokens: run pulumi up in the projects that use them. Copy the new output "
-                "outsideAgents to the agents outside Kubernetes."
+                "metricsToken, serviceTokens and accessTokens: run pulumi up in the projects that use them. Copy the "
+                "new output outsideAgents to the agents outside Kubernetes."
             )
 
     def prove(before: RecordedCluster, cluster: RecordedCluster) -> str:

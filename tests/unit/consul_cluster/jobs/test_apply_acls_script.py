@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION
+from consul_cluster.consul.acl_tokens import ACCESS_POLICY_PREFIX, INITIAL_MANAGEMENT, LOGIN_DESCRIPTION
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import read_script
 from tests.support.scripts import fake_clock, write_program
@@ -50,6 +50,15 @@ shop_old:
    Description:  consul-cluster login
 """
 
+POLICIES = """\
+consul-cluster-access-gone:
+   Description:
+consul-cluster-access-vault:
+   Description:
+by-hand:
+   Description:  like consul-cluster-access-gone:
+"""
+
 RULES = """\
 by-hand:
    AuthMethod:   blog_
@@ -60,11 +69,14 @@ own:
 """
 
 
-def run(folder: Path, failing: str = "none", logins: str = "", namespaces: str = "") -> tuple[int, str, list[str]]:
+def run(
+    folder: Path, failing: str = "none", logins: str = "", namespaces: str = "", access: str = ""
+) -> tuple[int, str, list[str]]:
     """Return exit code, output and calls of the script. Calls that match the shell pattern `failing` fail."""
     calls = folder / "calls"
     (folder / "list").write_text(LIST)
     (folder / "methods").write_text(METHODS)
+    (folder / "policy-list").write_text(POLICIES)
     (folder / "rules").write_text(RULES)
     for name in ("consul", "curl"):
         write_program(
@@ -75,7 +87,7 @@ def run(folder: Path, failing: str = "none", logins: str = "", namespaces: str =
             f'case "$*" in "acl token list") cat {folder}/list;; *"policy read"*) echo "ID:   the-id";;'
             f' "acl auth-method list") cat {folder}/methods;; *"--data @/dev/fd/3"*) cat /dev/fd/3 > {folder}/method;;'
             ' *"binding-rule list -method=shop_api") echo rule;; login*) echo "annotation lookup failed"; exit 1;;'
-            f' *"binding-rule list -method=blog_") cat {folder}/rules;;'
+            f' *"binding-rule list -method=blog_") cat {folder}/rules;; "acl policy list") cat {folder}/policy-list;;'
             ' *-self*) echo "AccessorID:   own"; echo "SecretID:   secret";; esac',
         )
     fake_clock(folder)
@@ -85,7 +97,7 @@ def run(folder: Path, failing: str = "none", logins: str = "", namespaces: str =
         "tokens/new.json": "{}",
         "tokens/old.json": "{}",
         "tokens/web.json": "{}",
-        "policies/dns.json": "{}",
+        "policies/consul-cluster-access-vault.json": "{}",
         "policies/revoked": "gone\nnever-made\n",
         "reviewer/ca.crt": "BEGIN\nabc\nEND\n",
         "reviewer/token": SECRET,
@@ -103,6 +115,8 @@ def run(folder: Path, failing: str = "none", logins: str = "", namespaces: str =
         "TIMEOUT": "3",
         "LOGINS": logins,
         "NAMESPACE_LOGINS": namespaces,
+        "ACCESS_LOGINS": access,
+        "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "consul",
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
     }
@@ -178,6 +192,19 @@ def test_pods_may_log_in_by_declared_methods_only(tmp_path: Path) -> None:
     selector = 'serviceaccount.namespace=="shop" and serviceaccount.name=="web"'
     assert "create -method=shop_web " in rule
     assert f"-bind-type=service -bind-name=${{serviceaccount.name}} -selector={selector}" in rule
+
+
+def test_a_login_for_an_access_token_gets_its_policy(tmp_path: Path) -> None:
+    code, _, calls = run(tmp_path, access="shop_web_vault")
+    assert code == 0
+    (rule,) = [call for call in calls if "-selector" in call]
+    selector = 'serviceaccount.namespace=="shop" and serviceaccount.name=="web"'
+    assert f"-bind-type=policy -bind-name=consul-cluster-access-vault -selector={selector}" in rule
+
+
+def test_only_the_policy_of_a_removed_access_token_is_deleted(tmp_path: Path) -> None:
+    _, _, calls = run(tmp_path)
+    assert [call.split()[-2] for call in calls if "policy delete" in call] == ["consul-cluster-access-gone"]
 
 
 def test_only_the_own_rule_of_a_namespace_gets_the_reserved_names(tmp_path: Path) -> None:
