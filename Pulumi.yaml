@@ -185,11 +185,18 @@ config:
   registerPods:
     description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
     default: false
+  clusterDns:
+    type: string
+    description: 'How Kubernetes'' DNS gets to forward Consul''s names, so that every pod resolves them: the stack changes the ConfigMap coredns, or coredns-custom (AKS, k3s), or you do (manual)'
+    default: none
   dnsAddresses:
     description: Additional addresses of Kubernetes' DNS. Set them if DNS does not run in pods in kube-system
     default: []
   nodeAddresses:
-    description: The nodes' addresses. Set them if the ingress controller or Prometheus uses the host network. Every program in the host network can then call the ports that are open to them
+    description: The nodes' addresses. Set them if the ingress controller, Prometheus or a DNS cache uses the host network. Every program in the host network can then call the ports that are open to them
+    default: []
+  checkAddresses:
+    description: The addresses outside clientNamespaces whose health the clients may check, at any port
     default: []
   serverAddresses:
     description: 'The addresses at which agents outside Kubernetes reach the servers: the first for consul-0, the second for consul-1, … A load balancer assigns them, and the servers advertise them'
@@ -275,6 +282,9 @@ config:
       serviceAccounts:
         labels: {}
         annotations: {}
+  serviceMetadata:
+    description: Additional labels and annotations for single Services. They take precedence over extraMetadata
+    default: {}
   extraEnvironment:
     description: Additional environment variables for the agents
     default: {}
@@ -297,6 +307,10 @@ config:
   recursors:
     description: The DNS servers that the agents ask for names outside Consul's domain
     default: []
+  maxValueSize:
+    type: string
+    description: The largest value that agents accept in the key-value store. Large values slow down all writes
+    default: 512Ki
   serverConfig:
     description: Additional keys for the servers' configuration file
     default: {}

@@ -9,6 +9,7 @@ from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.naming import Naming, name_problem
+from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import Settings, SettingsError
 from consul_cluster.trust.given_ca import unusable_cas
 
@@ -21,6 +22,7 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         settings.check_new_cluster()
     if problems := [
         *refused_configs(naming, settings),
+        *unknown_services(naming, settings),
         *unusable_names(naming, settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
     ]:

@@ -20,6 +20,7 @@ from consul_cluster.changes.guard import ServersGuard, create_guard, mark_health
 from consul_cluster.changes.update import Update, read_update
 from consul_cluster.checks import check_declaration
 from consul_cluster.consul.acl_tokens import METRICS, all_tokens
+from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.identity import COMPONENT_TYPE, PROJECT
 from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import create_health_check
@@ -32,6 +33,7 @@ from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
+from consul_cluster.network.cluster_dns import create_cluster_dns
 from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import create_services
 from consul_cluster.network.ui_ingress import create_ui_ingress
@@ -61,7 +63,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         check_declaration(naming, settings, update, now)
         super().__init__(COMPONENT_TYPE, name, component_inputs(settings), hiding(settings, opts))
         given = given_cas(settings.ca_certificates, settings.ca_keys)
-        for warning in _warnings(settings, update, given, now):
+        for warning in (*_warnings(settings, update, given, now), *unequal_limits(naming, settings)):
             pulumi.warn(warning, self)
         steps = Steps(self)
 
@@ -131,6 +133,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, guarded)
         create_ui_ingress(cluster, authority, servers, guarded)
         create_registration(cluster, authority, services, guarded, steps.next(healthy))
+        create_cluster_dns(cluster, services, steps.next(healthy))
 
         parts = Parts(cluster, keys, authority, certificates, files, services, issued)
         Outputs.__init__(self, **hide(settings, output_values(parts)))

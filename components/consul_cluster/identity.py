@@ -26,3 +26,6 @@ HEALTH = "health"
 
 SNAPSHOT = "snapshot"
 """The role of the CronJob that saves snapshots, which has an ACL token like an agent."""
+
+DNS_NAMESPACE = "kube-system"
+"""The namespace of Kubernetes' DNS."""

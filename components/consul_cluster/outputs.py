@@ -22,7 +22,8 @@ from consul_cluster.consul.agent_config import HTTPS_PORT, render
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
-from consul_cluster.network.services import Services
+from consul_cluster.network.cluster_dns import coredns_block
+from consul_cluster.network.services import Services, dns_host
 from consul_cluster.settings import Settings
 from consul_cluster.trust.authority import AgentCertificates, Authority
 from consul_cluster.trust.keys import Keys
@@ -108,8 +109,7 @@ def _client_api(parts: Parts) -> str:
 
 
 def _dns(service: ServiceSpec) -> str:
-    """Return the DNS Service's address. Kubernetes assigns it, so it is unknown in the preview of a new cluster."""
-    address = service.cluster_ip or "(assigned by Kubernetes)"
+    address = dns_host(service)
     return f"[{address}]:53" if ":" in address else f"{address}:53"
 
 
@@ -154,6 +154,12 @@ class Outputs:
     dns_address: pulumi.Output[str] = field(
         metadata=_public(
             "Consul's DNS inside Kubernetes, `address:53`.", lambda parts: parts.services.dns.spec.apply(_dns)
+        )
+    )
+    coredns_block: pulumi.Output[str] = field(
+        metadata=_public(
+            "The server block with which CoreDNS forwards Consul's names to `dnsAddress`.",
+            lambda parts: coredns_block(parts.cluster, parts.services),
         )
     )
     ca_certificate: pulumi.Output[str] = field(

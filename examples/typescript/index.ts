@@ -5,6 +5,7 @@ const consul = new ConsulCluster("consul", {
   storageClass: "standard",
   clientNamespaces: ["web"],
   serviceTokens: ["web"],
+  accessTokens: { worker: { keys: { "worker/": "write" }, sessions: "write" } },
 });
 
 export const clientAddress = consul.clientAddress;

@@ -13,8 +13,10 @@ from tests.support.stack import Stack
 
 @pytest.fixture
 def consul(production: Stack) -> Iterator[Consul]:
-    """Yield the production cluster, with a value and a login, and restore the stack's settings afterwards."""
-    production.configure(E2E_PRODUCTION | {"serviceLogins": ["web-production/web"], "registerPods": True})
+    """Yield the production cluster, with a value and optional parts, and restore the stack's settings afterwards."""
+    logins = {"serviceLogins": ["web-production/web"], "registerPods": True}
+    others = {"accessTokens": {"app": {"keys": "read"}}, "clusterDns": "coredns"}
+    production.configure(E2E_PRODUCTION | logins | others)
     production.up()
     consul = Consul(production.kubeconfig, E2E_PRODUCTION["namespace"], production.outputs()["managementToken"])
     consul.consul("kv", "put", "kept", "value")

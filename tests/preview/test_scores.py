@@ -10,12 +10,13 @@ from tests.support.checkers import Score, checkov, exceptions, kube_score, kubec
 from tests.support.manifests import PLACEHOLDER, Manifest, previewed, settings_of
 from tests.support.stack import Stack
 
-# The CronJobs and the ClusterRole are checked too.
+# The CronJobs, the Deployment and the ClusterRole are checked too.
 EVERYTHING = {
     "snapshotSchedule": "0 * * * *",
     "snapshotClaim": "snapshots",
     "clientNamespaces": ["shop"],
     "serviceLogins": ["shop/web"],
+    "clusterDns": "coredns",
 }
 DIGEST = f"hashicorp/consul:1.22.7@sha256:{'0' * 64}"
 

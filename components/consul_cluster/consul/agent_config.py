@@ -9,7 +9,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import Settings, quantity
+from consul_cluster.settings.consul_settings import DEFAULT_VALUE_BYTES
 
 # Consul's own default ports, https://developer.hashicorp.com/consul/docs/install/ports
 HTTP_PORT = 8500
@@ -169,18 +170,26 @@ def stable_client_config(client: str, address: str) -> dict[str, Any]:
     return address_config(address) | {"node_id": str(node_id), "leave_on_terminate": False}
 
 
-def restart_config(settings: Settings) -> dict[str, Any]:
-    """Return what gives a client time to restart before it is found dead. The cluster's owner may set other values.
-
-    Gossip then needs as long to find a dead server, so calls to servers get a time limit:
-    docs/adr/0037-clients-keep-their-identity.md.
-    """
+def default_config(settings: Settings) -> dict[str, Any]:
+    """Return the keys of all agents for which the cluster's owner may set other values."""
+    limits = {"http_max_conns_per_client": MAX_CONNECTIONS, "rpc_max_conns_per_client": MAX_CONNECTIONS}
     if not settings.stable_clients:
-        return {}
+        return {"limits": limits}
+    # A client has time to restart before it is found dead. Gossip then needs as long to find a dead server, so calls to
+    # servers get a time limit: docs/adr/0037-clients-keep-their-identity.md.
     return {
         "gossip_lan": {"suspicion_mult": _SUSPICION_SECONDS},
-        "limits": {"rpc_client_timeout": f"{_RPC_TIMEOUT_SECONDS}s"},
+        "limits": limits | {"rpc_client_timeout": f"{_RPC_TIMEOUT_SECONDS}s"},
     }
+
+
+def size_limits(settings: Settings) -> dict[str, int]:
+    """Return the keys of the stanza `limits` for `max_value_size`; none for Consul's default.
+
+    Only the agent that gets a call checks them. A transaction has its values in base64.
+    """
+    size = int(quantity(settings.max_value_size))
+    return {"kv_max_value_size": size, "txn_max_req_len": 2 * size} if size > DEFAULT_VALUE_BYTES else {}
 
 
 # Consul's keys for metrics_sinks.
@@ -215,12 +224,7 @@ def _agent_config(settings: Settings, retry_join: str) -> dict[str, Any]:
         "disable_remote_exec": True,
         "enable_script_checks": False,
         "enable_local_script_checks": False,
-        "limits": {
-            "http_max_conns_per_client": MAX_CONNECTIONS,
-            "rpc_max_conns_per_client": MAX_CONNECTIONS,
-            "https_handshake_timeout": "5s",
-            "rpc_handshake_timeout": "5s",
-        },
+        "limits": {"https_handshake_timeout": "5s", "rpc_handshake_timeout": "5s", **size_limits(settings)},
         "telemetry": {"prometheus_retention_time": METRICS_RETENTION, "disable_hostname": True, **sinks},
         **({"log_json": True} if settings.log_json else {}),
         **({"recursors": [*settings.recursors]} if settings.recursors else {}),

@@ -6,7 +6,8 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE, client_config, restart_config, server_config
+from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE, client_config, default_config, server_config
+from consul_cluster.identity import PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 from consul_cluster.settings.problems import NOT_SHOWN
@@ -36,7 +37,7 @@ _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.
 
 def agent_configs(naming: Naming, settings: Settings) -> dict[str, dict[str, Any]]:
     """Return the configuration of the servers and of the clients, by the name of its file."""
-    servers, defaults = naming.host(naming.name), restart_config(settings)
+    servers, defaults = naming.host(naming.name), default_config(settings)
     return {
         SERVER_FILE: _merged(_merged(defaults, server_config(settings, servers)), settings.server_config),
         CLIENT_FILE: _merged(_merged(defaults, client_config(settings, servers)), settings.client_config),
@@ -55,6 +56,34 @@ def refused_configs(naming: Naming, settings: Settings) -> Iterator[Problem]:
         elif settings.acl_enabled and (registered := sorted(_REGISTRATIONS & {key.lower() for key in extra})):
             reason = f"it must not have {', '.join(registered)}, which need a token: no ConfigMap may have a secret"
             yield settings.problem(name, NOT_SHOWN, f"{reason}. A service can register itself, with serviceTokens")
+        elif settings.acl_enabled and _has_blind_watch(extra):
+            reason = (
+                "its watches have no token, so they would see nothing. Run consul watch in a pod, with accessTokens"
+            )
+            yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed="")
+
+
+def unequal_limits(naming: Naming, settings: Settings) -> Iterator[str]:
+    """Yield a warning if servers and clients accept values of different sizes."""
+    sizes = [_value_of(config["limits"], "kv_max_value_size") for config in agent_configs(naming, settings).values()]
+    if sizes[0] != sizes[1]:
+        yield (
+            f"{PROJECT}:serverConfig and clientConfig differ in limits.kv_max_value_size, so a write fails or succeeds "
+            "depending on the agent. Set maxValueSize instead"
+        )
+
+
+def _has_blind_watch(extra: Mapping[str, Any]) -> bool:
+    """Return whether a watch has no token. Consul would run it with the anonymous one, and log no error."""
+    watches = _value_of(extra, "watches") or []
+    listed = cast("list[Any]", watches) if isinstance(watches, list) else [watches]
+    return not all(_value_of(watch, "token") for watch in listed)
+
+
+def _value_of(stanza: Any, key: str) -> Any:
+    """Return the value of a key in any letter case, or None."""
+    items = cast("dict[str, Any]", stanza).items() if isinstance(stanza, dict) else ()
+    return next((value for name, value in items if name.lower() == key), None)
 
 
 def _merged(config: Mapping[str, Any], extra: Mapping[str, Any]) -> dict[str, Any]:

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consul_cluster.consul.acl_tokens import acl_stanza
-from consul_cluster.consul.agent_config import tls_stanza
+from consul_cluster.consul.agent_config import size_limits, tls_stanza
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 
@@ -28,6 +28,8 @@ def outside_config(settings: Settings, agent: str, gossip_key: str, token: str |
         "auto_encrypt": {"tls": True},
         "tls": tls_stanza(_CA_FILE),
     }
+    if limits := size_limits(settings):
+        config["limits"] = limits
     return config | ({"acl": acl_stanza({"agent": token, "dns": token})} if token else {})
 
 

@@ -24,7 +24,7 @@ from consul_cluster.consul.agent_config import (
     SERVER_RPC_PORT,
     SERVER_TLS_PORTS,
 )
-from consul_cluster.identity import CLIENT, SERVER
+from consul_cluster.identity import CLIENT, DNS_NAMESPACE, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
 
@@ -57,7 +57,7 @@ def _addresses(addresses: Iterable[str]) -> Peers:
 
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
 # (https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/).
-_KUBERNETES_DNS = [*_namespaces(["kube-system"]), *_addresses(["169.254.20.10"])]
+_KUBERNETES_DNS = [*_namespaces([DNS_NAMESPACE]), *_addresses(["169.254.20.10"])]
 
 # The ports of Kubernetes' API: that of its Service, and those of API servers, also of minikube and MicroK8s.
 _KUBERNETES_API = _tcp(443, 6443, 8443, 16443)
@@ -103,9 +103,9 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     yield health, clients, _tcp(*CLIENT_TLS_PORTS)
     yield every_pod, [*_KUBERNETES_DNS, *_addresses(settings.dns_addresses)], _tcp_and_udp(53)
 
-    if settings.openshift:
-        # https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
-        yield every_pod, _namespaces(["openshift-dns"]), _tcp_and_udp(5353)
+    # https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
+    openshift_dns = _namespaces(["openshift-dns"] if settings.openshift else [])
+    yield every_pod, openshift_dns, _tcp_and_udp(5353)
     yield agents, _addresses(settings.recursors), _tcp_and_udp(53)
 
     # Other projects call the clients, because the servers' HTTPS port also serves the UI.
@@ -128,6 +128,10 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
             yield agents, _ANYWHERE, _tcp_and_udp(port_of(sink))
     if settings.snapshot_port:
         yield snapshot + snapshot_test, _ANYWHERE, _tcp(settings.snapshot_port)
+    yield clients, _addresses(settings.check_addresses), []
+    if settings.cluster_dns != "none":
+        # A node's DNS cache calls from the host network.
+        yield [*_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
 
 
 def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicySpecArgsDict]:

@@ -1,10 +1,11 @@
 """The Services through which pods reach the agents."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
 from pulumi_kubernetes.core.v1 import Service, ServicePortArgsDict, ServiceSpecArgsDict
+from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.cluster import Cluster
@@ -13,6 +14,10 @@ from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.naming import Naming
+from consul_cluster.settings import ObjectMetadata, Problem, Settings
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.validation_errors import as_path
 
 # The StatefulSet controller sets this label on each pod.
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
@@ -85,8 +90,7 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         opts=opts,
     )
     by_server = {pod: _create_own(cluster, SERVER, pod, opts) for pod in naming.server_pods(settings.server_replicas)}
-    stable = min(settings.client_replicas, _MOST_CLIENT_SERVICES) if settings.stable_clients else 0
-    by_client = {pod: _create_own(cluster, CLIENT, pod, opts) for pod in naming.client_pods(stable)}
+    by_client = {pod: _create_own(cluster, CLIENT, pod, opts) for pod in _stable_clients(naming, settings)}
     to_clients: ServiceSpecArgsDict = {"selector": naming.labels(CLIENT), "ports": _API_PORTS}
     every_node = settings.client_kind == DAEMON_SET
     if every_node:
@@ -122,6 +126,34 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
     )
     client_api = _create_client_api(cluster, opts)
     return Services(servers, clients, by_server, by_client, client_api, _create_load_balanced(cluster, opts), ui, dns)
+
+
+def dns_host(service: ServiceSpec) -> str:
+    """Return the DNS Service's address. Kubernetes assigns it, so it is unknown in the preview of a new cluster."""
+    return service.cluster_ip or "(assigned by Kubernetes)"
+
+
+def unknown_services(naming: Naming, settings: Settings) -> Iterator[Problem]:
+    """Yield a problem if `service_metadata` has a name that none of the cluster's Services has. Pure."""
+    servers = naming.server_pods(settings.server_replicas)
+    names = [
+        *(naming.name, naming.clients, naming.client_api, naming.dns_service, naming.ui_service),
+        *servers,
+        *(map(_load_balancer, servers) if settings.server_addresses else ()),
+        *_stable_clients(naming, settings),
+    ]
+    if unknown := [name for name in settings.service_metadata if name not in names]:
+        reason = f"the cluster has no such Service; it has {', '.join(names)}"
+        yield settings.problem("service_metadata", NOT_SHOWN, reason, as_path(unknown[0]))._replace(allowed="")
+
+
+def _stable_clients(naming: Naming, settings: Settings) -> Sequence[str]:
+    """Return the names of the clients that have a Service of their own."""
+    return naming.client_pods(min(settings.client_replicas, _MOST_CLIENT_SERVICES) if settings.stable_clients else 0)
+
+
+def _load_balancer(server: str) -> str:
+    return f"{server}-lb"
 
 
 def _create_own(cluster: Cluster, component: str, pod: str, opts: pulumi.ResourceOptions) -> Service:
@@ -161,7 +193,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
     services: dict[str, Service] = {}
     servers = cluster.naming.server_pods(cluster.settings.server_replicas)
     for server, address in zip(servers, cluster.settings.server_addresses, strict=False):
-        name = f"{server}-lb"
+        name = _load_balancer(server)
         services[server] = Service(
             name,
             metadata=_metadata(cluster, name, SERVER, has_address(address) | SELECTOR_WAIVER),
@@ -197,4 +229,5 @@ def _metadata(
     metadata = cluster.metadata(name, component)
     if annotations:
         metadata["annotations"] = annotations
+    metadata = with_extra(metadata, cluster.settings.service_metadata.get(name, ObjectMetadata()))
     return with_extra(metadata, cluster.settings.extra_metadata.services)

@@ -14,7 +14,7 @@ from consul_cluster.identity import DAEMON_SET
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings
 from consul_cluster.settings.client_settings import ClientSettings
-from consul_cluster.settings.cluster_settings import ClusterSettings
+from consul_cluster.settings.cluster_settings import ClusterSettings, hides_other_names
 from consul_cluster.settings.consul_settings import ConsulSettings
 from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
@@ -77,6 +77,10 @@ class Settings(
             yield Conflict(["ingress_tls_secret"], reason)
         if self.register_pods and self.client_kind != DAEMON_SET and not self.client_replicas:
             yield Conflict(["register_pods", "client_replicas"], "pods register with a client: raise clientReplicas")
+        # A running cluster may have such a domain.
+        if self.cluster_dns.startswith("coredns") and hides_other_names(self.domain, self.cluster_domain):
+            reason = f"Consul would hide the names of others in its domain {self.domain}: use manual"
+            yield Conflict(["cluster_dns"], reason)
         addresses, outside = self.server_addresses, self.outside_agents
         if 0 < len(addresses) < self.server_replicas:
             reason = f"serverAddresses has {len(addresses)} addresses for serverReplicas = {self.server_replicas}"

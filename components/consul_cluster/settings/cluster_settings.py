@@ -105,7 +105,7 @@ class ClusterSettings(Topic):
     def _unfit_for_new_cluster(self) -> Iterator[Conflict]:
         if len(self.datacenter) + len(self.domain) > _MOST_ZONE_CHARACTERS:
             yield Conflict(["domain"])
-        elif _hides_other_names(self.domain, self.cluster_domain):
+        elif hides_other_names(self.domain, self.cluster_domain):
             reason = "Consul would hide the names of others in its domain" if self.domain == _DEFAULT_DOMAIN else ""
             yield Conflict(["domain", "cluster_domain"], reason)
         if self.datacenter in _DNS_KEYWORDS:
@@ -114,7 +114,7 @@ class ClusterSettings(Topic):
             yield Conflict(["image"])
 
 
-def _hides_other_names(domain: str, cluster_domain: str) -> bool:
+def hides_other_names(domain: str, cluster_domain: str) -> bool:
     """Return whether Consul would hide the DNS names of others in a domain, such as `com`, `example.com` or `local`.
 
     `consul` and `consul.example.com` hide none. The list of public suffixes is https://publicsuffix.org.

@@ -4,9 +4,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import Field
 
+from consul_cluster.settings.quantities import quantity
 from consul_cluster.settings.setting import ROLLING_UPDATE, Setting, rolling
 from consul_cluster.settings.topic import Topic
-from consul_cluster.settings.value_types import Addresses
+from consul_cluster.settings.value_types import Addresses, Size, only
 
 _CONFIG_ALLOWED = (
     "keys of Consul's configuration files, except those on which the cluster's safety depends; no secrets; before an "
@@ -14,6 +15,11 @@ _CONFIG_ALLOWED = (
 )
 
 RaftMultiplier = Annotated[int, Field(ge=1, le=10)]
+
+DEFAULT_VALUE_BYTES = 512 * 1024
+"""The most bytes that Consul accepts by default in a value, and in a transaction."""
+
+ValueSize = Annotated[Size, only(lambda text: DEFAULT_VALUE_BYTES <= quantity(text) <= quantity("8Mi"))]
 
 
 class ConsulSettings(Topic):
@@ -47,6 +53,14 @@ class ConsulSettings(Topic):
             change=ROLLING_UPDATE,
         ),
     ] = ()
+    max_value_size: Annotated[
+        ValueSize,
+        Setting(
+            purpose="The largest value that agents accept in the key-value store. Large values slow down all writes",
+            allowed='bytes, from "512Ki" to "8Mi"',
+            change=ROLLING_UPDATE,
+        ),
+    ] = "512Ki"
     server_config: Annotated[
         dict[str, Any],
         Setting(

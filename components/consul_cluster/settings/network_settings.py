@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
-from typing import Annotated
+from typing import Annotated, Literal
 
 from pydantic import AfterValidator
 
@@ -47,6 +47,15 @@ AddressRanges = tuple[Annotated[Word, AfterValidator(_as_range)], ...]
 class NetworkSettings(Topic):
     """The settings of the network around the pods."""
 
+    cluster_dns: Annotated[
+        Literal["none", "coredns", "coredns-custom", "manual"],
+        Setting(
+            purpose="How Kubernetes' DNS gets to forward Consul's names, so that every pod resolves them: the stack "
+            "changes the ConfigMap coredns, or coredns-custom (AKS, k3s), or you do (manual)",
+            allowed="none, coredns, coredns-custom or manual",
+            change=Change("in place, restarts no pod; the stack removes what it has added"),
+        ),
+    ] = "none"
     dns_addresses: Annotated[
         Addresses,
         Setting(
@@ -58,9 +67,17 @@ class NetworkSettings(Topic):
     node_addresses: Annotated[
         AddressRanges,
         Setting(
-            purpose="The nodes' addresses. Set them if the ingress controller or Prometheus uses the host network. "
-            "Every program in the host network can then call the ports that are open to them",
+            purpose="The nodes' addresses. Set them if the ingress controller, Prometheus or a DNS cache uses the host "
+            "network. Every program in the host network can then call the ports that are open to them",
             allowed="a list of CIDRs, such as [10.0.0.0/16]",
+            change=IN_PLACE,
+        ),
+    ] = ()
+    check_addresses: Annotated[
+        AddressRanges,
+        Setting(
+            purpose="The addresses outside clientNamespaces whose health the clients may check, at any port",
+            allowed="a list of CIDRs, such as [10.1.0.0/24]",
             change=IN_PLACE,
         ),
     ] = ()

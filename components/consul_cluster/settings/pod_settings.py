@@ -7,7 +7,7 @@ from pydantic import AfterValidator, Field, model_validator
 
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
 from consul_cluster.settings.problems import Refusal
-from consul_cluster.settings.setting import ROLLING_UPDATE, Setting, rolling
+from consul_cluster.settings.setting import IN_PLACE, ROLLING_UPDATE, Setting, rolling
 from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import (
     AbsolutePath,
@@ -132,6 +132,7 @@ class Sidecar(SettingsModel):
     resources: Resources = Resources()
 
 
+MetadataByName = dict[Label, ObjectMetadata]
 ExtraVolumes = Annotated[tuple[ExtraVolume, ...], distinct("mount_path")]
 Sidecars = Annotated[tuple[Sidecar, ...], distinct("name")]
 
@@ -165,6 +166,15 @@ class PodSettings(Topic):
             change=rolling("for `pods`: rolling update; else in place"),
         ),
     ] = ExtraMetadata()
+    service_metadata: Annotated[
+        MetadataByName,
+        Setting(
+            purpose="Additional labels and annotations for single Services. They take precedence over extraMetadata",
+            allowed="a map from names of the cluster's Services, such as consul-ui or consul-0-lb, to {labels, "
+            "annotations}, as in extraMetadata",
+            change=IN_PLACE,
+        ),
+    ] = {}
     extra_environment: Annotated[
         AgentVariables,
         Setting(

@@ -174,5 +174,6 @@ def _objects(server: Server, declared: Iterable[Resource]) -> list[Object]:
     manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": named}).encode()
     return [
         *server.objects(",".join(sorted(generated)), "--show-managed-fields"),
-        *server.objects("--filename=-", "--ignore-not-found", "--show-managed-fields", stdin=manifest),
+        # Without the cluster's namespace: those of `clusterDns` are in another one.
+        *server.objects("--filename=-", "--namespace=", "--ignore-not-found", "--show-managed-fields", stdin=manifest),
     ]

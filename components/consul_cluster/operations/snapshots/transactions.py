@@ -66,7 +66,7 @@ def requests(entries: Sequence[Mapping[str, Any]], limits: Limits) -> Iterator[R
         if len(value) > limits.value or (needed > limits.transaction and not fits_url(key)):
             raise OperationError(
                 f"The servers refuse the value of the key {key!a}, which has {len(value)} bytes. {_REMEDY}, or set "
-                f"limits.kv_max_value_size in serverConfig to {needed} or more"
+                f"maxValueSize to {needed} or more"
             )
         if needed > limits.transaction:
             yield Request(f"kv/{quote(key)}?flags={flags}", value, 1)

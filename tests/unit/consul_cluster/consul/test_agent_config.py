@@ -33,7 +33,6 @@ def test_every_agent_verifies_servers_and_runs_no_remote_commands(settings: Sett
         assert config["addresses"]["http"] == "127.0.0.1", "HTTP without TLS beyond the pod"
         assert config["disable_remote_exec"] is True
         assert config["enable_script_checks"] is config["enable_local_script_checks"] is False
-        assert config["limits"]["http_max_conns_per_client"] == agent_config.MAX_CONNECTIONS
 
 
 def test_servers_verify_callers_and_clients_get_certificates_from_servers() -> None:

@@ -15,3 +15,12 @@ def test_logins_add_a_reviewer_and_restart_no_agent() -> None:
     role = after.of_kind("ClusterRole")["consul-login"]
     assert role["metadata"]["name"] == "consul-login:consul:consul"
     assert [rule.get("resourceNames") for rule in role["rules"]] == [None, ["api", "web"]]
+
+
+def test_an_access_token_with_a_login_restarts_no_agent() -> None:
+    shop = {"client_namespaces": ("shop",)}
+    tokens = {"vault": {"keys": "write", "logins": ["shop/store"]}}
+    before, after = declare(production(**shop)), declare(production(**shop, access_tokens=tokens))
+    for kind in ("StatefulSet", "SecretPatch"):
+        assert after.of_kind(kind) == before.of_kind(kind)
+    assert after.of_kind("ClusterRole")["consul-login"]["rules"][1]["resourceNames"] == ["store"]

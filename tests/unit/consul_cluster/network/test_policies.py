@@ -100,6 +100,12 @@ CHANGES: dict[str, tuple[dict[str, Any], set[str]]] = {
     "OpenShift": ({"openshift": True}, {f"{caller} -> openshift-dns 5353" for caller in ("agents", *JOBS)}),
     "recursors": ({"recursors": ("10.1.2.3",)}, {"agents -> 10.1.2.3/32 53"}),
     "other projects": (SHOP, {"shop -> agents 8600", "shop -> clients 8501,8503", "clients -> shop any"}),
+    "checks elsewhere": ({"check_addresses": ("10.1.0.0/24",)}, {"clients -> 10.1.0.0/24 any"}),
+    "Kubernetes' DNS": ({"cluster_dns": "coredns"}, {"kube-system -> agents 8600"}),
+    "the nodes' DNS": (
+        NODES | {"cluster_dns": "manual"},
+        {"kube-system -> agents 8600", "10.0.0.0/16 -> agents 8600"},
+    ),
     "agents outside": (
         OUTSIDE,
         {"10.1.0.5/32 -> agents 8301", "agents -> 10.1.0.5/32 8301", "10.1.0.5/32 -> servers 8300"},

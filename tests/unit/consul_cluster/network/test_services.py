@@ -5,6 +5,7 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.settings import SettingsError
 from tests.support.graph import Recorder, declare, development, server_addresses
 
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")
@@ -43,3 +44,21 @@ def test_a_server_answers_other_agents_only_at_the_address_that_it_advertises(
     assert member_ports(new, advertised) == {8300, 8301}
     (other,) = {"consul-0", "consul-0-lb"} - {advertised}
     assert member_ports(new, other) == set()
+
+
+def test_one_service_gets_metadata_of_its_own() -> None:
+    settings = development(
+        server_addresses=ADDRESSES,
+        extra_metadata={"services": {"labels": {"team": "all"}}},
+        service_metadata={"consul-0-lb": {"labels": {"team": "one"}}},
+    )
+    teams = {name: each["metadata"]["labels"]["team"] for name, each in declare(settings).of_kind("Service").items()}
+    assert teams == dict.fromkeys(teams, "all") | {"consul-0-lb": "one"}
+
+
+@pytest.mark.parametrize("addresses", [(), ADDRESSES])
+def test_metadata_for_an_unknown_service_is_refused_with_the_names_of_all(addresses: tuple[str, ...]) -> None:
+    with pytest.raises(SettingsError, match=r"serviceMetadata\.ui cannot be used") as raised:
+        declare(development(server_addresses=addresses, service_metadata={"ui": {}}))
+    listed = str(raised.value).partition("it has ")[2].split(", ")
+    assert {*listed} == {*declare(development(server_addresses=addresses)).of_kind("Service")}

@@ -11,6 +11,8 @@ from tests.support.parsed_settings import assert_refused
         pytest.param({}, "raftMultiplier", "11", id="a multiplier Consul refuses"),
         pytest.param({}, "logLevel", '"loud"', id="an unknown level"),
         pytest.param({}, "recursors", '["dns.example.com"]', id="a DNS server's name"),
+        pytest.param({}, "maxValueSize", '"100Ki"', id="smaller values than by default"),
+        pytest.param({}, "maxValueSize", '"1Gi"', id="values that Raft cannot replicate in time"),
         pytest.param({}, "serverConfig", '["a"]', id="a configuration that is a list"),
     ],
 )

@@ -11,6 +11,9 @@ BALANCED = {"serverAddresses": '["10.0.0.1", "10.0.0.2", "10.0.0.3"]'}
     ("others", "key", "value"),
     [
         pytest.param(BALANCED, "outsideAgents", '{"vm": "vm.example.com"}', id="an agent without an address"),
+        pytest.param({}, "checkAddresses", '["db.example.com"]', id="a check of a name"),
+        pytest.param({}, "clusterDns", '"true"', id="an unknown DNS"),
+        pytest.param({"domain": "local"}, "clusterDns", '"coredns"', id="a domain that would hide Kubernetes' names"),
         pytest.param({}, "nodeAddresses", '["10.0.0.1/16"]', id="a range that begins with another address"),
     ],
 )

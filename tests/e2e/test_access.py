@@ -1,0 +1,197 @@
+"""Other programs get tokens with the rules that they need, and the cluster's limits can be raised."""
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from tests.support.applications import WEB_SERVER, account, instances
+from tests.support.consul import Consul, wait_for
+from tests.support.operations import consul_cluster
+from tests.support.pods import IDLE, pod, running
+from tests.support.stack import PROJECT_DIR, Stack
+
+PAGE = PROJECT_DIR / "docs" / "access.md"
+NAMESPACE = "vault"
+VAULT = {
+    "keys": {"vault/": "write", "vault/audit/": "deny"},
+    "sessions": "write",
+    "agent": "read",
+    "services": {"vault": "write"},
+    "queries": {"vault": "write"},
+    "logins": [f"{NAMESPACE}/vault"],
+}
+TOKENS = {"vault": VAULT, "prometheus": {"agent": "read", "nodes": "read", "services": {"": "read"}}}
+
+# A call, and the tokens that may make it.
+CALLS: dict[tuple[str, str, str], set[str]] = {
+    ("PUT", "kv/vault/core", "1"): {"vault"},
+    ("PUT", "kv/vault/audit/log", "1"): set(),
+    ("PUT", "kv/other", "1"): set(),
+    ("PUT", "session/create", '{"TTL": "10s"}'): {"vault"},
+    ("GET", "agent/self", ""): {"vault", "prometheus"},
+    ("PUT", "agent/reload", ""): set(),
+    ("PUT", "agent/service/register", '{"Name": "vault"}'): {"vault"},
+    ("PUT", "agent/service/deregister/vault", ""): {"vault"},
+    ("PUT", "agent/service/register", '{"Name": "other"}'): set(),
+    ("POST", "query", '{"Name": "other", "Service": {"Service": "vault"}}'): set(),
+    ("PUT", "catalog/deregister", '{"Node": "consul-0"}'): set(),
+    ("GET", "acl/tokens", ""): set(),
+}
+
+# The token is the standard input. The last line is the status.
+CALL = (
+    '{ printf "X-Consul-Token: "; cat; } | curl --silent --cacert /consul/ca.pem --header @- '
+    '--write-out "\\n%{http_code}" --request "$1" "$CONSUL_HTTP_ADDR/v1/$2" --data-binary "$3"'
+)
+
+
+def call(callers: Consul, token: str, method: str, path: str, body: str = "") -> tuple[str, int]:
+    """Return the answer and the status of a call from the pod `caller`."""
+    answer, _, status = callers.run("caller", "sh", "-c", CALL, "sh", method, path, body, stdin=token).rpartition("\n")
+    return answer, int(status)
+
+
+def allowed(callers: Consul, token: str) -> set[tuple[str, str, str]]:
+    return {each for each in CALLS if call(callers, token, *each)[1] == 200}
+
+
+def meant_for(name: str) -> set[tuple[str, str, str]]:
+    return {each for each, names in CALLS.items() if name in names}
+
+
+def names(consul: Consul, kind: str) -> set[str]:
+    return {each["Name"] for each in json.loads(consul.consul("acl", kind, "list", "-format=json"))}
+
+
+@pytest.fixture(scope="module")
+def database(stack: Stack) -> Iterator[str]:
+    """Yield the address of a web server outside `clientNamespaces`."""
+    elsewhere = Consul(stack.kubeconfig, "default")
+    with running(elsewhere, pod("database", WEB_SERVER)):
+        yield elsewhere.address("database")
+
+
+@pytest.fixture(scope="module")
+def callers(stack: Stack, database: str) -> Iterator[Consul]:
+    """Yield a namespace that may call Consul, with the pod `caller`."""
+    added: dict[str, Any] = {
+        "clientNamespaces": [NAMESPACE],
+        "registerPods": False,
+        "accessTokens": TOKENS,
+        "checkAddresses": [f"{database}/32"],
+        "serviceMetadata": {"consul-ui": {"annotations": {"example.com/hostname": "consul.example.com"}}},
+    }
+    agents, callers = Consul(stack.kubeconfig, stack.settings["namespace"]), Consul(stack.kubeconfig, NAMESPACE)
+    before = agents.uids()
+    with stack.configured(stack.settings | added):
+        printed, outputs = stack.up("--diff"), stack.outputs()
+        assert not [name for name, token in outputs["accessTokens"].items() if token in printed]
+        assert agents.uids() == before, "an agent was restarted"
+        callers.kubectl("create", "namespace", NAMESPACE)
+        callers.kubectl("create", "configmap", "consul-ca", f"--from-literal=ca.pem={outputs['caCertificate']}")
+        volumes = {"/consul": {"configMap": {"name": "consul-ca"}}}
+        with running(callers, pod("caller", IDLE, env={"CONSUL_HTTP_ADDR": outputs["clientAddress"]}, volumes=volumes)):
+            yield callers
+        callers.kubectl("delete", "namespace", NAMESPACE)
+    stack.up()
+
+
+@pytest.mark.parametrize("name", TOKENS)
+def test_a_token_may_do_what_its_rules_say(callers: Consul, stack: Stack, name: str) -> None:
+    token = stack.outputs()["accessTokens"][name]
+    assert allowed(callers, token) == meant_for(name)
+    assert ("consul-0" in call(callers, token, "GET", "catalog/service/consul")[0]) == (name == "prometheus")
+
+
+def test_the_documented_pod_logs_in_for_the_same_rules(callers: Consul, stack: Stack, consul: Consul) -> None:
+    section = PAGE.read_text().partition("\n## A login\n")[2].partition("\n## ")[0]
+    _, manifest = re.findall(r"```yaml\n(.*?)```", section, re.DOTALL)
+    callers.kubectl("apply", "--filename=-", stdin=manifest.replace(".consul.svc", f".{consul.namespace}.svc"))
+    callers.kubectl("wait", "--for=condition=Ready", "pod/vault")
+    token = callers.kubectl("exec", "vault", "--container=program", "--", "cat", "/login/token")
+    assert allowed(callers, token) == meant_for("vault")
+    consul_cluster(stack, "status", stack.name)
+    callers.kubectl("delete", "--filename=-", stdin=manifest)
+    assert "vault_vault_vault" not in consul.consul("acl", "token", "list")
+
+
+def test_another_account_cannot_log_in(callers: Consul, stack: Stack) -> None:
+    # With the name of the ServiceAccount, but in another namespace.
+    elsewhere = Consul(stack.kubeconfig, "default")
+    with running(elsewhere, account("vault")):
+        login = {"AuthMethod": "vault_vault_vault", "BearerToken": elsewhere.kubectl("create", "token", "vault")}
+        assert "Permission denied" in call(callers, "", "POST", "acl/login", json.dumps(login))[0]
+
+
+def test_clients_check_an_address_outside_their_namespaces(callers: Consul, consul: Consul, database: str) -> None:
+    service = {"Name": "database", "Address": database, "Check": {"TCP": f"{database}:8080", "Interval": "1s"}}
+    assert call(callers, consul.token, "PUT", "agent/service/register", json.dumps(service))[1] == 200
+    wait_for("healthy instance", lambda: instances(consul, "database"))
+    assert call(callers, consul.token, "PUT", "agent/service/deregister/database")[1] == 200
+
+
+@pytest.mark.usefixtures("callers")
+def test_one_service_alone_gets_an_annotation(consul: Consul) -> None:
+    services = [each["metadata"] for each in consul.objects("services")]
+    assert [each["name"] for each in services if "example.com/hostname" in each.get("annotations", {})] == ["consul-ui"]
+
+
+@pytest.mark.soak
+def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consul) -> None:
+    def update(**changes: Any) -> dict[str, str]:
+        stack.configure(stack.settings | changes)
+        stack.up()
+        return stack.outputs()["accessTokens"]
+
+    def is_valid(token: str) -> bool:
+        return call(callers, token, "GET", "acl/token/self")[1] == 200
+
+    first = stack.outputs()["accessTokens"]
+    with running(callers, account("vault")):
+        login = {"AuthMethod": "vault_vault_vault", "BearerToken": callers.kubectl("create", "token", "vault")}
+        logged_in = json.loads(call(callers, "", "POST", "acl/login", json.dumps(login))[0])["SecretID"]
+    second = update(serviceKeys=[2, 1], accessTokens=TOKENS | {"vault": VAULT | {"keys": "write"}})
+    assert second["vault"] != first["vault"]
+    for token in (first["vault"], second["vault"], logged_in):
+        wait_for("new rules", lambda token=token: call(callers, token, "PUT", "kv/other", "1")[1] == 200)
+
+    update(serviceKeys=[2], accessTokens={"prometheus": TOKENS["prometheus"]})
+    wait_for("revocation", lambda: not any(map(is_valid, (*first.values(), second["vault"], logged_in))))
+    assert is_valid(second["prometheus"])
+    assert names(consul, "auth-method") == set()
+    assert {name for name in names(consul, "policy") if "access" in name} == {"consul-cluster-access-prometheus"}
+    update(serviceKeys=[1, 2])
+
+
+@pytest.mark.soak
+def test_all_agents_accept_large_values_and_many_connections(callers: Consul, stack: Stack, consul: Consul) -> None:
+    def put(agent: str, size: int) -> str:
+        consul.run(agent, "sh", "-c", f"head -c {size} /dev/zero >/tmp/value")
+        return consul.consul("kv", "put", "large", "@/tmp/value", pod=agent, check=False)
+
+    def answered_at_once(count: int) -> int:
+        """Return how many blocking queries a client answers, each of which has its own connection."""
+        command = (
+            "curl --silent --http1.1 --cacert /consul/ca.pem --parallel --parallel-immediate --parallel-max 300 "
+            f'--output /dev/null --write-out "%{{http_code}}\\n" '
+            f'"$CONSUL_HTTP_ADDR/v1/catalog/services?index=999999999&wait=20s&number=[1-{count}]"'
+        )
+        return callers.run("caller", "sh", "-c", command, check=False).split().count("200")
+
+    size = 8 * 2**20
+    assert "too large" in put("consul-client-0", 2**19 + 1)
+    assert 0 < answered_at_once(300) <= 200
+    stack.configure(
+        stack.settings | {"maxValueSize": "8Mi", "clientConfig": {"limits": {"http_max_conns_per_client": 400}}}
+    )
+    stack.up()
+    restarts = consul.restarts()
+    for agent in consul.uids():
+        assert "Success" in put(agent, size)
+        assert "too large" in put(agent, size + 1)
+    assert answered_at_once(300) == 300
+    consul.consul("kv", "delete", "large")
+    assert consul.restarts() == restarts

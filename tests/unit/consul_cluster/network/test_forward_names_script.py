@@ -1,0 +1,101 @@
+"""The script that edits CoreDNS's Corefile, with a fake `curl` that keeps a ConfigMap in a file."""
+
+import json
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.network.cluster_dns import SCRIPT
+from tests.support.scripts import fake_clock, write_program
+
+BLOCK = "consul:53 {\n    forward . 10.96.0.7\n}\n"
+COREFILE = ".:53 {\n    kubernetes cluster.local {\n        namespaces consul\n    }\n}\n"
+
+API = """\
+import json, pathlib, sys
+folder, arguments = pathlib.Path(sys.argv[0]).parent, sys.argv[1:]
+stored = json.loads((folder / "stored").read_text())
+if "/deployment?" in arguments[-1]:
+    print((folder / "deployment").read_text())
+elif "PATCH" in arguments:
+    patch = json.load(open("/dev/fd/3"))
+    assert patch["metadata"] == stored["metadata"]
+    (folder / "stored").write_text(json.dumps(patch))
+else:
+    print(json.dumps(stored, indent=2, ensure_ascii=False))
+"""
+
+
+def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "echo Name:") -> tuple[int, str, str]:
+    """Run the script until it is ready, and stop it. Return the exit code, the output and the Corefile."""
+    stored = {"metadata": {"resourceVersion": "7"}, "data": {"Corefile": corefile}}
+    for name, text in {"stored": json.dumps(stored), "deployment": deployment, "token": "x", "api.py": API}.items():
+        (folder / name).write_text(text)
+    fake_clock(folder)
+    write_program(folder, "curl", f'exec {sys.executable} -S {folder}/api.py "$@"')
+    write_program(folder, "nslookup", lookup)
+    write_program(folder, "touch", "kill $PPID")
+    environment = {
+        "PATH": f"{folder}:/usr/bin:/bin",
+        "KUBERNETES_SERVICE_HOST": "api",
+        "KUBERNETES_SERVICE_PORT": "443",
+        "BLOCK": json.dumps(BLOCK)[1:-1],
+        "DOMAIN": "consul",
+        "ACCOUNT_DIR": str(folder),
+        "CONFIG_MAP": "/coredns",
+        "DEPLOYMENT": "/deployment",
+        "READY_FILE": "ready",
+        "TIMEOUT": "3",
+    }
+    command = ["sh", "-c", read_script(SCRIPT)]
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
+    return result.returncode, result.stdout, json.loads((folder / "stored").read_text())["data"]["Corefile"]
+
+
+@pytest.mark.parametrize(
+    ("before", "after"),
+    [
+        pytest.param(COREFILE, BLOCK + COREFILE, id="missing"),
+        pytest.param(COREFILE + BLOCK, COREFILE + BLOCK, id="moved by somebody"),
+        pytest.param(f"my.{BLOCK}", f"{BLOCK}my.{BLOCK}", id="a longer domain"),
+        pytest.param("# consul:53 {\n", BLOCK + "# consul:53 {\n", id="a comment"),
+    ],
+)
+def test_the_block_is_there_once_and_outlives_the_pod(tmp_path: Path, before: str, after: str) -> None:
+    code, _, corefile = run(tmp_path, before)
+    assert (code, corefile) == (0, after)
+
+
+@pytest.mark.parametrize(
+    "deployment", ['"deletionTimestamp": "2026"', "curl: (22) The requested URL returned error: 404"]
+)
+def test_the_block_ends_with_the_deployment(tmp_path: Path, deployment: str) -> None:
+    assert run(tmp_path, COREFILE + BLOCK + "# end", deployment) == (0, "", COREFILE + "# end")
+
+
+@pytest.mark.parametrize("own", ["", BLOCK])
+@pytest.mark.parametrize("keys", ["consul:53", "consul", "\tConsul.:53", "dns://consul", "a consul:53 b", "consul,\nb"])
+def test_another_block_for_the_domain_stays_the_only_one(tmp_path: Path, own: str, keys: str) -> None:
+    others = f"{COREFILE}{keys} {{\n    errors\n}}\n"
+    code, said, corefile = run(tmp_path, own + others)
+    assert (code, corefile) == (1, others)
+    assert "The Corefile has another block for consul" in said
+
+
+def test_a_block_without_an_effect_is_removed(tmp_path: Path) -> None:
+    code, said, corefile = run(tmp_path, COREFILE, lookup="echo NXDOMAIN")
+    assert (code, corefile) == (1, COREFILE)
+    assert "consul.service.consul does not resolve after 3 s" in said
+
+
+@settings(max_examples=20, deadline=None, derandomize=True)
+@given(st.text('\n\t "\\%$*&[]{}#nü', min_size=1))
+def test_the_text_of_others_is_kept(tmp_path_factory: pytest.TempPathFactory, others: str) -> None:
+    _, _, added = run(tmp_path_factory.mktemp("add"), others)
+    assert added == BLOCK + others
+    assert run(tmp_path_factory.mktemp("remove"), added, "error: 404") == (0, "", others)
