@@ -75,9 +75,9 @@ def unequal_limits(naming: Naming, settings: Settings) -> Iterator[str]:
 
 def _has_blind_watch(extra: Mapping[str, Any]) -> bool:
     """Return whether a watch has no token. Consul would run it with the anonymous one, and log no error."""
-    watches = _value_of(extra, "watches") or []
+    watches = _value_of(extra, "watches")
     listed = cast("list[Any]", watches) if isinstance(watches, list) else [watches]
-    return not all(_value_of(watch, "token") for watch in listed)
+    return any(watch and not _value_of(watch, "token") for watch in listed)
 
 
 def _value_of(stanza: Any, key: str) -> Any:
