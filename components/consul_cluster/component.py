@@ -15,6 +15,7 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
+from consul_cluster.applications.cluster_dns import create_cluster_dns
 from consul_cluster.applications.registration_objects import create_registration
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update, read_update
@@ -33,7 +34,6 @@ from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
-from consul_cluster.network.cluster_dns import create_cluster_dns
 from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import create_services
 from consul_cluster.network.ui_ingress import create_ui_ingress

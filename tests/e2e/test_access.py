@@ -177,13 +177,13 @@ def test_all_agents_accept_large_values_and_many_connections(callers: Consul, st
         command = (
             "curl --silent --http1.1 --cacert /consul/ca.pem --parallel --parallel-immediate --parallel-max 300 "
             f'--output /dev/null --write-out "%{{http_code}}\\n" '
-            f'"$CONSUL_HTTP_ADDR/v1/catalog/services?index=999999999&wait=20s&number=[1-{count}]"'
+            f'"$CONSUL_HTTP_ADDR/v1/catalog/services?index=999999999&wait=40s&number=[1-{count}]"'
         )
         return callers.run("caller", "sh", "-c", command, check=False).split().count("200")
 
     size = 8 * 2**20
     assert "too large" in put("consul-client-0", 2**19 + 1)
-    assert 0 < answered_at_once(300) <= 200
+    assert 200 <= answered_at_once(300) < 300
     stack.configure(
         stack.settings | {"maxValueSize": "8Mi", "clientConfig": {"limits": {"http_max_conns_per_client": 400}}}
     )

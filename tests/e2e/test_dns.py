@@ -101,7 +101,7 @@ def test_one_setting_resolves_names_everywhere_until_the_destroy(names: Stack, s
 
     names.pulumi("destroy", "--yes", "--skip-preview")
     assert corefile(system) == original + OF_OTHERS
-    assert not system.objects("deployments,serviceaccounts,roles", "--selector=app.kubernetes.io/name=consul-dns")
+    assert not system.objects("deployments,jobs,serviceaccounts,roles", "--selector=app.kubernetes.io/instance=consul")
 
 
 def test_a_second_block_for_the_domain_is_refused(names: Stack, system: Consul) -> None:

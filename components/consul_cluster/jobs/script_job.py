@@ -6,7 +6,14 @@ from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.batch.v1 import Job, JobSpecArgsDict
-from pulumi_kubernetes.core.v1 import ContainerArgsDict, PodSpecArgsDict, VolumeArgsDict, VolumeMountArgsDict
+from pulumi_kubernetes.core.v1 import (
+    ContainerArgsDict,
+    PodSpecArgsDict,
+    PodTemplateSpecArgsDict,
+    VolumeArgsDict,
+    VolumeMountArgsDict,
+)
+from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import TLS_MOUNT, tls_volume
@@ -50,25 +57,35 @@ def run_of(job: Job) -> pulumi.Output[str]:
 
 
 def create_job(name: str, cluster: Cluster, files: AgentFiles, script: Script, opts: pulumi.ResourceOptions) -> Job:
-    """Create a Job with the ServiceAccount `name`.
+    """Create a Job with the ServiceAccount `name`."""
+    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": cluster.naming.job_labels(name)}
+    spec = job_spec(name, cluster, files, script)
+    return awaited_job(name, cluster, metadata, spec, script.minutes, opts)
+
+
+def awaited_job(
+    name: str,
+    cluster: Cluster,
+    metadata: ObjectMetaArgsDict,
+    spec: JobSpecArgsDict,
+    minutes: int,
+    opts: pulumi.ResourceOptions,
+) -> Job:
+    """Create a Job that Kubernetes ends after `minutes`, and for which the update waits.
 
     A Job's pod template is immutable, so a change of the script, its environment or an immutable object that it mounts
     replaces the Job and runs the script again. The next `pulumi up` also replaces a failed Job (replaceUnready).
     """
     # Pulumi waits longer than Kubernetes, whose limit decides: Pulumi's begins anew with each event of a pod.
     options = pulumi.ResourceOptions(
-        custom_timeouts=pulumi.CustomTimeouts(create=f"{script.minutes + 1}m"),
+        custom_timeouts=pulumi.CustomTimeouts(create=f"{minutes + 1}m"),
         # Kubernetes allows no other way to change it, and Pulumi does not know this.
         replace_on_changes=["spec.podFailurePolicy"],
     )
     return Job(
         name,
-        metadata={
-            "namespace": cluster.namespace,
-            "labels": cluster.naming.job_labels(name),
-            "annotations": {"pulumi.com/replaceUnready": "true", **waivers(cluster.settings)},
-        },
-        spec=job_spec(name, cluster, files, script),
+        metadata={**metadata, "annotations": {"pulumi.com/replaceUnready": "true", **waivers(cluster.settings)}},
+        spec=spec,
         opts=pulumi.ResourceOptions.merge(opts, options),
     )
 
@@ -101,6 +118,12 @@ def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> 
     }
     if script.before:
         pod["init_containers"] = [*script.before]
+    metadata = with_extra({"labels": naming.job_labels(name)}, settings.extra_metadata.pods)
+    return once({"metadata": metadata, "spec": pod}, script.minutes)
+
+
+def once(template: PodTemplateSpecArgsDict, minutes: int) -> JobSpecArgsDict:
+    """Return the spec of a Job whose pod runs a script to its end, in at most `minutes`."""
     return {
         # Kubernetes repeats only a script that did not end by itself: the script retries until its timeout.
         # Pulumi does not notice a Job that failed by the action FailJob, and would wait on.
@@ -111,9 +134,6 @@ def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> 
                 {"action": "Ignore", "on_pod_conditions": [{"type": "DisruptionTarget", "status": "True"}]},
             ]
         },
-        "active_deadline_seconds": script.minutes * 60,
-        "template": {
-            "metadata": with_extra({"labels": naming.job_labels(name)}, settings.extra_metadata.pods),
-            "spec": pod,
-        },
+        "active_deadline_seconds": minutes * 60,
+        "template": template,
     }

@@ -1,15 +1,18 @@
 """Make Kubernetes' DNS forward Consul's names to the agents: docs/dns.md."""
 
+import hashlib
 import json
+from collections.abc import Sequence
 from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
-from pulumi_kubernetes.core.v1 import ConfigMapPatch, ContainerArgsDict, ServiceAccount
+from pulumi_kubernetes.core.v1 import ConfigMapPatch, ContainerArgsDict, PodTemplateSpecArgsDict, ServiceAccount
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import DNS_NAMESPACE
+from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
@@ -17,13 +20,13 @@ from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.network.services import Services, dns_host
 from consul_cluster.settings import ResourceAmounts, Resources
 
-SCRIPT = Path(__file__).parent / "scripts" / "forward_names.sh"
+_SCRIPTS = Path(__file__).parent / "scripts"
+KEEP = (_SCRIPTS / "corefile.sh", _SCRIPTS / "keep_block.sh")
+CHECK = (_SCRIPTS / "corefile.sh", _SCRIPTS / "check_names.sh")
 
 # A kubelet updates the files of a ConfigMap within 90 s, and CoreDNS looks at them every 15 to 45 s.
-_LOAD_SECONDS = 180
-
-# The only folder in which a container without volumes may write.
-_READY_FILE = "/dev/shm/ready"  # noqa: S108 - the pod's own
+_LOAD_MINUTES = 3
+_MINUTES = JOB_MINUTES + _LOAD_MINUTES
 
 _RESOURCES = Resources(
     requests=ResourceAmounts(cpu="10m", memory="16Mi", ephemeral_storage="16Mi"),
@@ -53,66 +56,83 @@ def create_cluster_dns(cluster: Cluster, services: Services, opts: pulumi.Resour
 
 
 def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.ResourceOptions) -> None:
-    """Create the pod that edits the Corefile. It is in CoreDNS's namespace, because it can redirect every name."""
-    naming, settings = cluster.naming, cluster.settings
-    name = f"{naming.dns_service}-{naming.namespace}"
-    labels = naming.job_labels(naming.dns_service) | {"app.kubernetes.io/part-of": naming.namespace}
+    """Create the pod that edits the Corefile, and a Job that waits until names resolve, or says why they do not.
+
+    Both are in CoreDNS's namespace: docs/adr/0039-a-pod-edits-the-corefile.md.
+    """
+    own, name = cluster.naming.dns_service, _name(cluster)
+    labels = _labels(cluster, own)
     metadata: ObjectMetaArgsDict = {"namespace": DNS_NAMESPACE, "name": name, "labels": labels}
+    options = pulumi.ResourceOptions(
+        # The pod needs its permissions until it has ended.
+        depends_on=_create_account(cluster, metadata, opts),
+        # A pod removes only the block that it knows, and only if its Deployment is deleted.
+        replace_on_changes=["spec.template.spec.containers[0].env[0]"],
+        delete_before_replace=True,
+    )
+    editor = Deployment(
+        own,
+        metadata={**metadata, "annotations": waivers(cluster.settings)},
+        spec={"selector": {"match_labels": labels}, "template": _template(cluster, block, labels, KEEP, "Always")},
+        opts=pulumi.ResourceOptions.merge(opts, options),
+    )
+    labels = _labels(cluster, f"{own}-check")
+    spec = once(_template(cluster, block, labels, CHECK, "Never"), _MINUTES)
+    after = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[editor]))
+    awaited_job(own, cluster, {**metadata, "labels": labels}, spec, _MINUTES, after)
+
+
+def _name(cluster: Cluster) -> str:
+    """Return the name of the objects in CoreDNS's namespace: unique, and short enough for a Job."""
+    digest = hashlib.sha256(cluster.naming.namespace.encode()).hexdigest()[:8]
+    return f"{cluster.naming.dns_service}-{digest}"
+
+
+def _labels(cluster: Cluster, pod: str) -> dict[str, str]:
+    return cluster.naming.job_labels(pod) | {"app.kubernetes.io/part-of": cluster.naming.namespace}
+
+
+def _template(
+    cluster: Cluster, block: pulumi.Output[str], labels: dict[str, str], script: Sequence[Path], restart_policy: str
+) -> PodTemplateSpecArgsDict:
+    """Return a pod that runs a script with access to the Corefile."""
+    settings, name = cluster.settings, _name(cluster)
     environment = {
+        # It is the first, for `replace_on_changes`.
         "BLOCK": block.apply(lambda text: json.dumps(text)[1:-1]),
         "DOMAIN": settings.domain,
         "ACCOUNT_DIR": "/var/run/secrets/kubernetes.io/serviceaccount",
         "CONFIG_MAP": f"/api/v1/namespaces/{DNS_NAMESPACE}/configmaps/coredns",
         "DEPLOYMENT": f"/apis/apps/v1/namespaces/{DNS_NAMESPACE}/deployments/{name}",
-        "READY_FILE": _READY_FILE,
-        "TIMEOUT": str(_LOAD_SECONDS),
+        "TIMEOUT": str(_LOAD_MINUTES * 60),
     }
     container: ContainerArgsDict = {
         "name": "script",
         "image": settings.image,
-        "command": ["sh", "-c", read_script(SCRIPT)],
+        "command": ["sh", "-c", read_script(*script)],
         "env": variables(environment),
-        "startup_probe": {
-            "exec_": {"command": ["test", "-e", _READY_FILE]},
-            "period_seconds": 2,
-            "timeout_seconds": 5,
-            "failure_threshold": _LOAD_SECONDS,
-        },
-        # `pulumi up` shows the last lines of the log if the script fails.
         "termination_message_policy": "FallbackToLogsOnError",
         "resources": requirements(_RESOURCES),
         "security_context": CONTAINER_SECURITY,
     }
-    options = pulumi.ResourceOptions(
-        # The pod needs its permissions until it has ended.
-        depends_on=_create_account(cluster, metadata, name, opts),
-        # A pod removes only the block that it knows, and only if its Deployment is deleted.
-        replace_on_changes=["spec.template.spec.containers[0].env[0]"],
-        delete_before_replace=True,
-    )
-    Deployment(
-        naming.dns_service,
-        metadata={**metadata, "annotations": waivers(settings)},
-        spec={
-            "selector": {"match_labels": labels},
-            "progress_deadline_seconds": _LOAD_SECONDS + 60,
-            "template": {
-                "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
-                "spec": {**pod_spec(settings, name, [container], []), "automount_service_account_token": True},
-            },
+    return {
+        "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
+        "spec": {
+            **pod_spec(settings, name, [container], []),
+            "automount_service_account_token": True,
+            "restart_policy": restart_policy,
         },
-        opts=pulumi.ResourceOptions.merge(opts, options),
-    )
+    }
 
 
 def _create_account(
-    cluster: Cluster, metadata: ObjectMetaArgsDict, name: str, opts: pulumi.ResourceOptions
+    cluster: Cluster, metadata: ObjectMetaArgsDict, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Create a ServiceAccount that may change CoreDNS's ConfigMap, and read the Deployment `name`."""
+    """Create a ServiceAccount that may change CoreDNS's ConfigMap, and read its own Deployment."""
     # Few clusters need this module, and its import takes time.
     from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
 
-    own = cluster.naming.dns_service
+    own, name = cluster.naming.dns_service, _name(cluster)
     account = ServiceAccount(
         own,
         metadata=with_extra(metadata, cluster.settings.extra_metadata.service_accounts),

@@ -1,4 +1,4 @@
-"""The script that edits CoreDNS's Corefile, with a fake `curl` that keeps a ConfigMap in a file."""
+"""The scripts that edit and check CoreDNS's Corefile, with a fake `curl` that keeps a ConfigMap in a file."""
 
 import json
 import subprocess
@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from consul_cluster.applications.cluster_dns import CHECK, KEEP
 from consul_cluster.kubernetes.scripts import read_script
-from consul_cluster.network.cluster_dns import SCRIPT
 from tests.support.scripts import fake_clock, write_program
 
 BLOCK = "consul:53 {\n    forward . 10.96.0.7\n}\n"
@@ -31,15 +31,18 @@ else:
 """
 
 
-def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "echo Name:") -> tuple[int, str, str]:
-    """Run the script until it is ready, and stop it. Return the exit code, the output and the Corefile."""
+def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "") -> tuple[int, str, str]:
+    """Run the check with the command `lookup`, or else one round of the editor.
+
+    Return the exit code, the output and the Corefile.
+    """
     stored = {"metadata": {"resourceVersion": "7"}, "data": {"Corefile": corefile}}
     for name, text in {"stored": json.dumps(stored), "deployment": deployment, "token": "x", "api.py": API}.items():
         (folder / name).write_text(text)
     fake_clock(folder)
     write_program(folder, "curl", f'exec {sys.executable} -S {folder}/api.py "$@"')
     write_program(folder, "nslookup", lookup)
-    write_program(folder, "touch", "kill $PPID")
+    write_program(folder, "sleep", '[ "$1" != 10 ] || { kill $PPID; exec /bin/sleep 5 >/dev/null 2>&1; }')
     environment = {
         "PATH": f"{folder}:/usr/bin:/bin",
         "KUBERNETES_SERVICE_HOST": "api",
@@ -49,10 +52,9 @@ def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "echo
         "ACCOUNT_DIR": str(folder),
         "CONFIG_MAP": "/coredns",
         "DEPLOYMENT": "/deployment",
-        "READY_FILE": "ready",
         "TIMEOUT": "3",
     }
-    command = ["sh", "-c", read_script(SCRIPT)]
+    command = ["sh", "-c", read_script(*(CHECK if lookup else KEEP))]
     result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
     return result.returncode, result.stdout, json.loads((folder / "stored").read_text())["data"]["Corefile"]
 
@@ -82,15 +84,23 @@ def test_the_block_ends_with_the_deployment(tmp_path: Path, deployment: str) -> 
 @pytest.mark.parametrize("keys", ["consul:53", "consul", "\tConsul.:53", "dns://consul", "a consul:53 b", "consul,\nb"])
 def test_another_block_for_the_domain_stays_the_only_one(tmp_path: Path, own: str, keys: str) -> None:
     others = f"{COREFILE}{keys} {{\n    errors\n}}\n"
-    code, said, corefile = run(tmp_path, own + others)
-    assert (code, corefile) == (1, others)
-    assert "The Corefile has another block for consul" in said
+    assert run(tmp_path, own + others) == (0, "The Corefile has another block for consul\n", others)
 
 
-def test_a_block_without_an_effect_is_removed(tmp_path: Path) -> None:
-    code, said, corefile = run(tmp_path, COREFILE, lookup="echo NXDOMAIN")
-    assert (code, corefile) == (1, COREFILE)
-    assert "consul.service.consul does not resolve after 3 s" in said
+@pytest.mark.parametrize(
+    ("corefile", "lookup", "code", "message"),
+    [
+        (BLOCK + COREFILE, "echo Name:", 0, "consul.service.consul resolves"),
+        (BLOCK + COREFILE, "echo NXDOMAIN", 1, "consul.service.consul does not resolve after 3 s"),
+        ("consul {\n}\n", "echo Name:", 1, "The Corefile has another block for consul"),
+        (COREFILE, "echo Name:", 1, "The Corefile does not get the block"),
+        ("", "echo Name:", 1, "Cannot read the ConfigMap coredns in kube-system (it has no Corefile)"),
+    ],
+)
+def test_the_check_names_the_cause(tmp_path: Path, corefile: str, lookup: str, code: int, message: str) -> None:
+    result = run(tmp_path, corefile, lookup=lookup)
+    assert (result[0], result[2]) == (code, corefile)
+    assert result[1].startswith(message)
 
 
 @settings(max_examples=20, deadline=None, derandomize=True)
