@@ -134,6 +134,13 @@ def test_the_stacks_of_this_repository_have_no_violation(stack: Stack, name: str
     assert violations(printed) == []
 
 
+@pytest.mark.parametrize("dns", ["coredns", "coredns-custom"])
+def test_tokens_and_names_for_other_programs_are_no_violation(stack: Stack, dns: str) -> None:
+    tokens = {"vault": {"keys": {"": "read", "vault/": "write"}, "logins": ["vault/vault"]}}
+    stack.configure(settings_of("prod") | {"clusterDns": dns, "clientNamespaces": ["vault"], "accessTokens": tokens})
+    assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
+
+
 def test_a_single_development_server_has_no_violation(stack: Stack) -> None:
     stack.configure(DEVELOPMENT | {"serverReplicas": 1})
     assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []

@@ -9,11 +9,12 @@ import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import ConfigMapPatch, ContainerArgsDict, PodTemplateSpecArgsDict, ServiceAccount
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
+from pulumi_kubernetes.networking.v1 import NetworkPolicy
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once
-from consul_cluster.kubernetes.lint_waivers import waivers
+from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
 from consul_cluster.kubernetes.scripts import read_script
@@ -27,6 +28,8 @@ CHECK = (_SCRIPTS / "corefile.sh", _SCRIPTS / "check_names.sh")
 # A kubelet updates the files of a ConfigMap within 90 s, and CoreDNS looks at them every 15 to 45 s.
 _LOAD_MINUTES = 3
 _MINUTES = JOB_MINUTES + _LOAD_MINUTES
+
+_PART_OF = "app.kubernetes.io/part-of"
 
 _RESOURCES = Resources(
     requests=ResourceAmounts(cpu="10m", memory="16Mi", ephemeral_storage="16Mi"),
@@ -63,23 +66,28 @@ def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.Res
     own, name = cluster.naming.dns_service, _name(cluster)
     labels = _labels(cluster, own)
     metadata: ObjectMetaArgsDict = {"namespace": DNS_NAMESPACE, "name": name, "labels": labels}
+    annotations = waivers(cluster.settings) | TOKEN_WAIVER
     options = pulumi.ResourceOptions(
-        # The pod needs its permissions until it has ended.
-        depends_on=_create_account(cluster, metadata, opts),
+        # The pod needs them until it has ended.
+        depends_on=[*_create_account(cluster, metadata, opts), _create_policy(cluster, metadata, opts)],
         # A pod removes only the block that it knows, and only if its Deployment is deleted.
         replace_on_changes=["spec.template.spec.containers[0].env[0]"],
         delete_before_replace=True,
     )
     editor = Deployment(
         own,
-        metadata={**metadata, "annotations": waivers(cluster.settings)},
-        spec={"selector": {"match_labels": labels}, "template": _template(cluster, block, labels, KEEP, "Always")},
+        metadata={**metadata, "annotations": annotations | PROBE_WAIVER},
+        spec={
+            "replicas": 1,
+            "selector": {"match_labels": labels},
+            "template": _template(cluster, block, labels, KEEP, "Always"),
+        },
         opts=pulumi.ResourceOptions.merge(opts, options),
     )
     labels = _labels(cluster, f"{own}-check")
     spec = once(_template(cluster, block, labels, CHECK, "Never"), _MINUTES)
     after = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[editor]))
-    awaited_job(own, cluster, {**metadata, "labels": labels}, spec, _MINUTES, after)
+    awaited_job(own, {**metadata, "labels": labels}, annotations, spec, _MINUTES, after)
 
 
 def _name(cluster: Cluster) -> str:
@@ -89,7 +97,7 @@ def _name(cluster: Cluster) -> str:
 
 
 def _labels(cluster: Cluster, pod: str) -> dict[str, str]:
-    return cluster.naming.job_labels(pod) | {"app.kubernetes.io/part-of": cluster.naming.namespace}
+    return cluster.naming.job_labels(pod) | {_PART_OF: _name(cluster)}
 
 
 def _template(
@@ -123,6 +131,20 @@ def _template(
             "restart_policy": restart_policy,
         },
     }
+
+
+def _create_policy(cluster: Cluster, metadata: ObjectMetaArgsDict, opts: pulumi.ResourceOptions) -> NetworkPolicy:
+    """Let nobody call the pods. They may call every address: that of Kubernetes' API depends on the platform."""
+    return NetworkPolicy(
+        cluster.naming.dns_service,
+        metadata=metadata,
+        spec={
+            "pod_selector": {"match_labels": {_PART_OF: _name(cluster)}},
+            "policy_types": ["Ingress", "Egress"],
+            "egress": [{}],
+        },
+        opts=opts,
+    )
 
 
 def _create_account(

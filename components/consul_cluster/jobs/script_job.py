@@ -60,13 +60,13 @@ def create_job(name: str, cluster: Cluster, files: AgentFiles, script: Script, o
     """Create a Job with the ServiceAccount `name`."""
     metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": cluster.naming.job_labels(name)}
     spec = job_spec(name, cluster, files, script)
-    return awaited_job(name, cluster, metadata, spec, script.minutes, opts)
+    return awaited_job(name, metadata, waivers(cluster.settings), spec, script.minutes, opts)
 
 
 def awaited_job(
     name: str,
-    cluster: Cluster,
     metadata: ObjectMetaArgsDict,
+    annotations: Mapping[str, str],
     spec: JobSpecArgsDict,
     minutes: int,
     opts: pulumi.ResourceOptions,
@@ -84,7 +84,7 @@ def awaited_job(
     )
     return Job(
         name,
-        metadata={**metadata, "annotations": {"pulumi.com/replaceUnready": "true", **waivers(cluster.settings)}},
+        metadata={**metadata, "annotations": {"pulumi.com/replaceUnready": "true", **annotations}},
         spec=spec,
         opts=pulumi.ResourceOptions.merge(opts, options),
     )

@@ -12,7 +12,7 @@ POLICY = {"ConsulCluster consul", "NetworkPolicy consul-agents"}
     [
         ("manual", []),
         ("coredns-custom", ["ConfigMapPatch"]),
-        ("coredns", ["Deployment", "Job", "Role", "RoleBinding", "ServiceAccount"]),
+        ("coredns", ["Deployment", "Job", "NetworkPolicy", "Role", "RoleBinding", "ServiceAccount"]),
     ],
 )
 def test_the_setting_restarts_no_agent(value: str, kinds: list[str]) -> None:
