@@ -83,6 +83,9 @@ def _property(spec: Schema) -> Schema:
     if spec.get("additionalProperties") is True:
         return {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}, "plain": True}
     elements = {key: _property(spec[key]) for key in ("items", "additionalProperties") if key in spec}
+    if "$ref" in (values := elements.get("additionalProperties", {})):
+        # For a map of plain objects, the Go SDK would use a type that its generator does not write.
+        del values["plain"]
     return {"type": spec["type"], "plain": True, **elements}
 
 

@@ -12,6 +12,9 @@ func main() {
 			StorageClass:     pulumi.StringRef("standard"),
 			ClientNamespaces: []string{"web"},
 			ServiceTokens:    []string{"web"},
+			AccessTokens: map[string]consulcluster.AccessTokenInput{
+				"worker": consulcluster.AccessTokenArgs{Keys: map[string]string{"worker/": "write"}, Sessions: "write"},
+			},
 		})
 		if err != nil {
 			return err
