@@ -110,7 +110,7 @@ test: lint tools checkers ## Run all tests, end-to-end included, and list the te
 
 .PHONY: soak
 soak: tools checkers ## Cause every fault under load RUNS times (3), and run the tests that take minutes; HOURS=n: change clusters for n hours instead
-	@$(VENV)/toolchain build oldest
+	@$(VENV)/toolchain build oldest $(if $(HOURS),,programs)
 ifdef HOURS
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
 else

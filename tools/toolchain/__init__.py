@@ -23,6 +23,7 @@ __all__ = [
     "consul_image",
     "engine_parts",
     "kubernetes_schemas",
+    "part_folder",
     "pulumi_environment",
     "python_packages",
     "users_kubectl",
@@ -62,6 +63,11 @@ def kubernetes_schemas(part: str = "kubernetes-schemas") -> Path:
 
 def python_packages(name: str) -> Path:
     """Return the folder of a part's Python packages, to be put on PYTHONPATH."""
+    return _folder(parts.named(name))
+
+
+def part_folder(name: str) -> Path:
+    """Return the folder of a part's result."""
     return _folder(parts.named(name))
 
 

@@ -14,14 +14,27 @@ from pathlib import Path
 
 from rich.console import Console
 
-from tools.toolchain import cache, consul_archive, debian, go_build, golang, json_schemas, pip_install, pulumi_home
+from tools.toolchain import (
+    cache,
+    conda_install,
+    consul_archive,
+    debian,
+    go_build,
+    golang,
+    json_schemas,
+    maven_install,
+    pip_install,
+    pulumi_home,
+)
 from tools.toolchain.build_progress import Progress, Task
 from tools.toolchain.errors import ToolchainError
 from tools.toolchain.logged_command import run
 from tools.toolchain.part_kinds import (
+    CondaPart,
     ConsulImagePart,
     DebianPart,
     GoPart,
+    MavenPart,
     Part,
     PulumiHomePart,
     PythonPart,
@@ -172,6 +185,10 @@ async def _make(part: Part, task: Task) -> None:
                 await json_schemas.make(part, to, task, log)
             case PythonPart():
                 await pip_install.make(part, to, task, log)
+            case CondaPart():
+                await conda_install.make(part, to, task, log)
+            case MavenPart():
+                await maven_install.make(part, to, task, log)
             case PulumiHomePart():
                 await pulumi_home.make(part, to, task, log)
             case _:

@@ -31,6 +31,7 @@ def _wanted(names: list[str]) -> list[Part]:
         "checkers": lambda: parts.CHECKERS,
         "languages": lambda: parts.LANGUAGES,
         "oldest": lambda: parts.OLDEST,
+        "programs": lambda: parts.PROGRAMS,
     }
     names = names or ["cluster", "engine"]  # parts for tests are built only if named
     return [part for name in names for part in (kinds[name]() if name in kinds else (parts.named(name),))]
@@ -43,7 +44,7 @@ def build(
         typer.Argument(
             metavar="[PART]...",
             help="Parts as `status` lists them, or all of a kind: `cluster` and `engine`, which are built "
-            "if none is given, and for tests `checkers`, `languages` and `oldest`.",
+            "if none is given, and for tests `checkers`, `languages`, `oldest` and `programs`.",
         ),
     ] = None,
     install: Annotated[
@@ -74,7 +75,7 @@ def build(
 @app.command()
 def status() -> None:
     """List the parts and the folders of their results."""
-    for_tests = parts.CHECKERS + parts.LANGUAGES + parts.OLDEST
+    for_tests = parts.CHECKERS + parts.LANGUAGES + parts.OLDEST + parts.PROGRAMS
     for part in toolchain.cluster_parts() + toolchain.engine_parts() + for_tests:
         print(f"{part.name:23} {part.folder if part.built else 'not built'}")
     for name, own in {"pulumi": toolchain.users_pulumi(), "kubectl": toolchain.users_kubectl()}.items():

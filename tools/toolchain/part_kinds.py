@@ -171,6 +171,43 @@ class PythonPart(Part):
 
 
 @dataclass(frozen=True)
+class CondaPart(Part):
+    """Programs from conda-forge, for Linux on x86-64."""
+
+    @property
+    def packages(self) -> Path:
+        """Return the file that pins every package with its build and its hash."""
+        return HERE / "conda" / f"{self.name}.txt"
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield the recipe and the packages."""
+        yield from super().ingredients()
+        yield (HERE / "conda_install.py").read_bytes()
+        yield self.packages.read_bytes()
+
+
+@dataclass(frozen=True)
+class MavenPart(Part):
+    """Java libraries: the dependencies of the project in `java/<name>`."""
+
+    @property
+    def project(self) -> Path:
+        """Return the folder of pom.xml."""
+        return HERE / "java" / self.name
+
+    @property
+    def checksums(self) -> Path:
+        """Return the file that pins every library, as `sha256sum` prints it."""
+        return self.project / "libraries.sha256"
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield the recipe, the project and the checksums."""
+        yield from super().ingredients()
+        for path in (HERE / "maven_install.py", self.project / "pom.xml", self.checksums):
+            yield path.read_bytes()
+
+
+@dataclass(frozen=True)
 class PulumiHomePart(Part):
     """A PULUMI_HOME with Pulumi, its Python language host and the installed providers."""
 

@@ -5,9 +5,11 @@ from __future__ import annotations
 from tools.toolchain.errors import ToolchainError
 from tools.toolchain.part_kinds import (
     PARTS,
+    CondaPart,
     ConsulImagePart,
     DebianPart,
     GoPart,
+    MavenPart,
     Part,
     PulumiHomePart,
     PythonPart,
@@ -246,7 +248,25 @@ OLDEST = (
 )
 """The oldest supported version of Kubernetes, for a test of `make soak`."""
 
-ALL = CLUSTER + ENGINE + CHECKERS + LANGUAGES + OLDEST
+PROGRAMS = (
+    CondaPart(
+        "conda-programs",
+        makes=("vault", "terraform", "traefik", "nomad", "nginx", "postgres", "python", "java"),
+        cpu_seconds=40,
+    ),
+    DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
+    PythonPart("patroni"),
+    MavenPart("spring-cloud-consul"),
+    GoPart("prometheus", makes=("prometheus",), cpu_seconds=150, tags=("remove_all_sd", "enable_consul_sd")),
+    GoPart("consul-template", makes=("consul-template",), cpu_seconds=25),
+    GoPart(
+        "go-library", module_of="consul-template", main="./go-library", makes=("go-library",), after="consul-template"
+    ),
+    GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
+)
+"""Programs that use Consul, on which `make soak` tries the pages in docs/programs."""
+
+ALL = CLUSTER + ENGINE + CHECKERS + LANGUAGES + OLDEST + PROGRAMS
 
 PARTS.update({part.name: part for part in ALL})
 _BY_PROGRAM = {program: part for part in ALL for program in part.makes}
