@@ -1,0 +1,267 @@
+"""The programs of docs/programs work as their pages say, also while Consul restarts. One stack serves them all."""
+
+import json
+import shlex
+import subprocess
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from math import inf
+from pathlib import Path
+
+import pytest
+
+from tests.support.applications import instances
+from tests.support.consul import Consul, client_names, server_names, wait_for
+from tests.support.environment import clean_environment
+from tests.support.program_pages import Page, all_settings
+from tests.support.program_pods import Program
+from tests.support.program_watch import INSTANCES, LOCKS, Probe, Seen, holder, incomplete, outlasting_sessions, watched
+from tests.support.programs import GREETING, WEB_NAMESPACE, programs, replace_web, start_all
+from tests.support.stack import Stack
+from tools import toolchain
+from tools.devcluster.local_kubernetes import LocalKubernetes
+
+pytestmark = pytest.mark.soak
+
+# What the programs that end by themselves print if the lock is taken, and if they succeed.
+UPDATES = {
+    "terraform": ("Error acquiring the state lock", "Apply complete!"),
+    "pulumi": ("timeout during lock acquisition", "Outputs:"),
+}
+FOLLOWERS = ("prometheus", "consul-template", "traefik", "haproxy", "nginx", "spring")
+
+# The longest time for which a restart of the clients, or of all servers, may take an instance out of the catalog.
+# Nomad has one client, and compares its services with it every 30 s.
+ABSENCE_SECONDS = dict.fromkeys(INSTANCES, 15) | {"hello": 45, "nomad-client": 45}
+
+# The longest outage that a lock survives for certain: Consul's Go library gives up half a TTL after a renewal is due.
+SURVIVED_SECONDS = {"terraform": 7.5, "pulumi": 7.5, "vault": 15, "go": 30}
+
+
+@dataclass
+class World:
+    """The cluster, the programs, and the state that they must have learned from Consul."""
+
+    consul: Consul
+    programs: dict[str, Program]
+    web_name: str = ""
+    web_address: str = ""
+
+    def change(self, name: str) -> None:
+        """Replace the instance of `web` and the greeting."""
+        self.web_name, self.web_address = f"web-{name}", replace_web(self.consul, f"web-{name}")
+        self.consul.consul("kv", "put", GREETING, f"greeting-of-{self.web_name}")
+
+    def expected(self, follower: str) -> list[str]:
+        """Return what the section *Check it* of a page must print."""
+        if follower in ("traefik", "haproxy", "nginx"):
+            return [self.web_name]
+        return [self.web_address, *([] if follower == "prometheus" else [f"greeting-of-{self.web_name}"])]
+
+    def wait_follows(self, follower: str) -> None:
+        def follows() -> bool:
+            printed = self.programs[follower].check(self.consul)
+            assert all(each in printed for each in self.expected(follower)), printed
+            return True
+
+        wait_for(f"current state in {follower}", follows, 60)
+
+    def leading(self, name: str, script: str, expected: str) -> Probe:
+        """Return a probe for the only pod of a program in which a script prints something."""
+        program = self.programs[name]
+        (number,) = [n for n in range(program.replicas) if expected in program.shell(self.consul, script, n)]
+        return Probe(program, script, expected, number)
+
+    def probes(self) -> dict[str, Probe]:
+        made = {
+            name: Probe(self.programs[name], Page(name).block("Check it", "sh"), self.expected(name)[0])
+            for name in FOLLOWERS
+        }
+        return made | {
+            # Not the instances: Spring asks Consul for them each time, and that fails while there is no leader.
+            "spring": Probe(self.programs["spring"], "curl -sS localhost:8080/greeting", self.expected("spring")[1]),
+            "vault": self.leading("vault", Page("vault").block("Check it", "sh"), '"is_self":true'),
+            "patroni": self.leading("patroni", "curl -sS localhost:8008/primary", '"role": "primary"'),
+        }
+
+
+@pytest.fixture(scope="module")
+def programs_stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+    """Yield a stack with the settings of all pages, in the namespace that the pages name."""
+    stack = Stack(tmp_path_factory.mktemp("programs"), kubeconfig=cluster.kubeconfig)
+    settings = all_settings() | {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"]}
+    settings["clientNamespaces"].append(WEB_NAMESPACE)
+    stack.configure(settings)
+    try:
+        stack.up()
+        yield stack
+    finally:
+        namespaces = settings["clientNamespaces"]
+        Consul(stack.kubeconfig, "default").kubectl(
+            "delete", "namespace", *namespaces, "--ignore-not-found", timeout=300
+        )
+        stack.pulumi("destroy", "--yes", "--skip-preview")
+
+
+@pytest.fixture(scope="module")
+def world(programs_stack: Stack) -> World:
+    outputs = programs_stack.outputs()
+    made = World(Consul(programs_stack.kubeconfig, outputs["namespace"], outputs["managementToken"]), programs())
+    made.change("first")
+    start_all(made.consul, outputs, made.programs)
+    wait_for("instances of all programs", lambda: not incomplete(made.consul), 180)
+    return made
+
+
+@pytest.mark.parametrize("name", FOLLOWERS)
+def test_a_program_finds_the_service(world: World, name: str) -> None:
+    world.wait_follows(name)
+
+
+def test_patroni_replicates_and_the_catalog_has_the_primary(world: World) -> None:
+    patroni = world.programs["patroni"]
+
+    def members() -> dict[str, dict[str, str]]:
+        return {member["role"]: member for member in json.loads(patroni.check(world.consul))["members"]}
+
+    wait_for("replica", lambda: members().get("replica", {}).get("state") == "streaming")
+    assert [each["Service"]["Address"] for each in instances(world.consul, "postgres")] == [members()["leader"]["host"]]
+
+
+def test_external_dns_publishes_one_service(world: World) -> None:
+    page = Page("external-dns")
+    program, *flags = shlex.split(page.block("Run it", "sh"))
+    command = [toolchain.binary(program), *flags, f"--kubeconfig={world.consul.kubeconfig}"]
+    (record,) = json.loads(subprocess.run(command, capture_output=True, text=True, check=True, timeout=120).stdout)
+    address = world.consul.kubectl("get", "service", "consul-ui", "--output=jsonpath={.spec.clusterIP}")
+    assert (record["dnsName"], record["targets"]) == ("consul.example.com", [address])
+
+
+def test_pulumi_has_no_backend_for_consul(tmp_path: Path) -> None:
+    environment = clean_environment() | {"PULUMI_HOME": str(tmp_path), "PULUMI_SKIP_UPDATE_CHECK": "true"}
+    command = [toolchain.binary("pulumi"), "login", "consul://127.0.0.1:1", "--non-interactive"]
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
+    assert "unknown backend cloudUrl format" in result.stderr
+
+
+def restart_clients(consul: Consul) -> None:
+    """Restart each client in turn, as an update does, so that each program loses its client at least once."""
+    for client in sorted(client_names(3), reverse=True):
+        consul.kubectl("delete", "pod", client)
+        consul.wait_healthy()
+
+
+def restart_leader(consul: Consul) -> None:
+    consul.kubectl("delete", "pod", consul.leader())
+
+
+def restart_servers(consul: Consul) -> None:
+    consul.kubectl("delete", "pod", *server_names(3))
+
+
+RESTARTS: dict[str, Callable[[Consul], None]] = {
+    "clients": restart_clients,
+    "leader": restart_leader,
+    "servers": restart_servers,
+}
+
+
+@dataclass(frozen=True)
+class Restart:
+    """What a restart did. The updates of Terraform and Pulumi ran from before it until after it."""
+
+    name: str
+    seen: Seen
+    holders_before: dict[str, tuple[str, int]]
+    holders_after: dict[str, tuple[str, int]]
+    second_updates: dict[str, str]
+    updates: dict[str, str]
+
+    def excuse_a_long_outage(self, program: str) -> None:
+        """Skip the test if a program lost its lock in an outage that is longer than its page says it survives."""
+        lost = self.holders_after[program] != self.holders_before[program]
+        if lost and self.name == "servers" and self.seen.outage_seconds > SURVIVED_SECONDS.get(program, inf):
+            pytest.skip(f"the servers were away for {self.seen.outage_seconds:.0f} s")
+
+
+@pytest.fixture(scope="module", params=RESTARTS)
+def restart(world: World, request: pytest.FixtureRequest) -> Restart:
+    """Restart a part of Consul under the programs, and then change the service and the key that they follow."""
+    consul, updates = world.consul, {name: world.programs[name] for name in UPDATES}
+    for program in updates.values():
+        run = shlex.quote(program.page.block("Run it", "sh"))
+        program.shell(consul, f'{{ sh -ec {run} && echo "exit code 0" || echo "exit code $?"; }} >update.log 2>&1 &')
+    for name in FOLLOWERS:
+        world.wait_follows(name)
+    for name in LOCKS:
+        wait_for(f"lock of {name}", lambda name=name: holder(consul, name)[0])
+    before = {name: holder(consul, name) for name in LOCKS}
+    with watched(consul, world.probes()) as seen:
+        RESTARTS[request.param](consul)
+        consul.wait_healthy()
+    with outlasting_sessions(consul):
+        world.change(request.param)
+    after = {name: holder(consul, name) for name in LOCKS}
+    second = {name: program.check(consul, check=False) for name, program in updates.items()}
+    printed = {name: finish(consul, program) for name, program in updates.items()}
+    absences = {name: round(seconds) for name, seconds in seen.absence_seconds.items()}
+    wrong = {name: len(answers) for name, answers in seen.wrong.items()}
+    print(
+        f"\n{request.param}: seconds of absence {absences}, of outage {seen.outage_seconds:.0f}; wrong answers {wrong}"
+    )
+    return Restart(request.param, seen, before, after, second, printed)
+
+
+def finish(consul: Consul, program: Program) -> str:
+    """Let an update that waits go on, and return what it has printed at its end."""
+    script = "timeout 1 sh -c 'echo >go-on' || true; grep -q 'exit code [0-9]*$' update.log; cat update.log"
+    return wait_for("end of the update", lambda: program.shell(consul, script))
+
+
+@pytest.mark.parametrize("name", LOCKS)
+def test_the_lock_keeps_its_holder(restart: Restart, name: str) -> None:
+    restart.excuse_a_long_outage(name)
+    assert restart.holders_after[name] == restart.holders_before[name]
+
+
+@pytest.mark.parametrize("name", UPDATES)
+def test_an_update_keeps_others_out_and_succeeds(restart: Restart, name: str) -> None:
+    restart.excuse_a_long_outage(name)
+    refusal, success = UPDATES[name]
+    assert refusal in restart.second_updates[name]
+    assert success in restart.updates[name]
+    assert restart.updates[name].endswith("exit code 0\n")
+
+
+@pytest.mark.parametrize("name", [*FOLLOWERS, "vault", "patroni"])
+def test_a_program_answers_all_the_time(restart: Restart, name: str) -> None:
+    assert restart.seen.wrong[name] == []
+
+
+@pytest.mark.parametrize("service", INSTANCES)
+def test_the_instances_stay_or_return(restart: Restart, service: str) -> None:
+    assert restart.seen.absence_seconds[service] <= (0 if restart.name == "leader" else ABSENCE_SECONDS[service])
+
+
+@pytest.mark.usefixtures("restart")
+@pytest.mark.parametrize("name", FOLLOWERS)
+def test_a_program_still_follows_changes(world: World, name: str) -> None:
+    world.wait_follows(name)
+
+
+@pytest.mark.usefixtures("restart")
+def test_the_job_in_nomad_still_follows_its_key(world: World) -> None:
+    nomad = world.programs["nomad"]
+    (service,) = [each["Service"] for each in instances(world.consul, "hello")]
+    get = f"curl -sS {service['Address']}:{service['Port']}"
+    wait_for("new greeting", lambda: nomad.shell(world.consul, get) == f"greeting-of-{world.web_name}")
+    (allocation,) = nomad.check(world.consul).splitlines()[1:]
+    assert "running" in allocation
+
+
+def test_vault_still_stores_secrets(world: World, restart: Restart) -> None:
+    vault = world.programs["vault"]
+    vault.shell(world.consul, f"vault write kv/{restart.name} value=kept", 0)
+    assert vault.shell(world.consul, f"vault read -field=value kv/{restart.name}", 1) == "kept"
+    assert world.consul.consul("kv", "get", "-keys", "vault/logical/").strip()
+    assert len(instances(world.consul, "vault", "passing&tag=active")) == 1
