@@ -23,6 +23,8 @@ OWN_CLUSTER = $(if $(filter current,$(CLUSTER)),--own-cluster)
 RUNS ?= 3
 # End-to-end tests that measure gaps between writes: beside other tests, Consul's leader loses its quorum for seconds.
 ALONE := changes.py faults.py certificates.py rotation.py
+# The tests of other programs, which need more tools than the others.
+PROGRAMS := tests/e2e/test_programs.py
 # Tests of one file share what its fixtures bring up.
 IN_PARALLEL := --numprocesses=2 --dist=loadfile
 # In two steps, so that a failure of the first stops the recipe.
@@ -110,13 +112,18 @@ test: lint tools checkers ## Run all tests, end-to-end included, and list the te
 
 .PHONY: soak
 soak: tools checkers ## Cause every fault under load RUNS times (3), and run the tests that take minutes; HOURS=n: change clusters for n hours instead
-	@$(VENV)/toolchain build oldest $(if $(HOURS),,programs)
+	@$(VENV)/toolchain build oldest
 ifdef HOURS
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
 else
 	@$(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e/test_faults.py
-	@$(VENV)/python -m pytest --timeout=3600 -m soak tests/e2e
+	@$(VENV)/python -m pytest --timeout=3600 -m soak tests/e2e --ignore=$(PROGRAMS)
 endif
+
+.PHONY: programs
+programs: tools $(INSTALLED_FOR_TESTS) ## Try the pages in docs/programs with the real programs; needs micromamba and Maven
+	@$(VENV)/toolchain build programs
+	@$(VENV)/python -m pytest --timeout=3600 $(PROGRAMS)
 
 .PHONY: lint
 lint: $(INSTALLED_FOR_TESTS) ## Check style, types and generated files

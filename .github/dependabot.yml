@@ -11,7 +11,7 @@ updates:
 
   # Each directory includes the folders in it, but not those below them. Dependabot runs `uv pip compile`.
   - package-ecosystem: uv
-    directories: [/, /tools/toolchain/python/checkov]
+    directories: [/, /tools/toolchain/python/checkov, /tools/toolchain/python/patroni]
     schedule:
       interval: monthly
     groups:

@@ -264,7 +264,7 @@ PROGRAMS = (
     ),
     GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
 )
-"""Programs that use Consul, on which `make soak` tries the pages in docs/programs."""
+"""Programs that use Consul, on which `make programs` tries the pages in docs/programs."""
 
 ALL = CLUSTER + ENGINE + CHECKERS + LANGUAGES + OLDEST + PROGRAMS
 
