@@ -187,7 +187,7 @@ config:
     default: false
   clusterDns:
     type: string
-    description: 'How Kubernetes'' DNS gets to forward Consul''s names, so that every pod resolves them: the stack changes the ConfigMap coredns, or coredns-custom (AKS, k3s), or you do (manual)'
+    description: 'Who makes Kubernetes'' DNS forward Consul''s names, so that every pod resolves them: the stack (coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)'
     default: none
   dnsAddresses:
     description: Additional addresses of Kubernetes' DNS. Set them if DNS does not run in pods in kube-system

@@ -37,6 +37,7 @@ CALLS: dict[tuple[str, str, str], set[str]] = {
     ("PUT", "agent/service/deregister/vault", ""): {"vault"},
     ("PUT", "agent/service/register", '{"Name": "other"}'): set(),
     ("POST", "query", '{"Name": "other", "Service": {"Service": "vault"}}'): set(),
+    ("POST", "query", '{"Name": "vault", "Service": {"Service": "vault"}}'): {"vault"},
     ("PUT", "catalog/deregister", '{"Node": "consul-0"}'): set(),
     ("GET", "acl/tokens", ""): set(),
 }
@@ -55,7 +56,9 @@ def call(callers: Consul, token: str, method: str, path: str, body: str = "") ->
 
 
 def allowed(callers: Consul, token: str) -> set[tuple[str, str, str]]:
-    return {each for each in CALLS if call(callers, token, *each)[1] == 200}
+    """Return the calls that Consul's ACLs let pass. A query that exists already is an error, but no refusal."""
+    answers = {each: call(callers, token, *each) for each in CALLS}
+    return {each for each, (answer, status) in answers.items() if status == 200 or "aliases an existing" in answer}
 
 
 def meant_for(name: str) -> set[tuple[str, str, str]]:
@@ -127,8 +130,15 @@ def test_another_account_cannot_log_in(callers: Consul, stack: Stack) -> None:
 
 
 def test_clients_check_an_address_outside_their_namespaces(callers: Consul, consul: Consul, database: str) -> None:
-    service = {"Name": "database", "Address": database, "Check": {"TCP": f"{database}:8080", "Interval": "1s"}}
-    assert call(callers, consul.token, "PUT", "agent/service/register", json.dumps(service))[1] == 200
+    def check(address: str) -> None:
+        service = {"Name": "database", "Check": {"TCP": f"{address}:8080", "Interval": "1s", "Timeout": "2s"}}
+        assert call(callers, consul.token, "PUT", "agent/service/register", json.dumps(service))[1] == 200
+
+    elsewhere = Consul(consul.kubeconfig, "default")
+    with running(elsewhere, pod("unlisted", WEB_SERVER)):
+        check(elsewhere.address("unlisted"))
+        wait_for("blocked check", lambda: "i/o timeout" in str(instances(consul, "database", "")))
+    check(database)
     wait_for("healthy instance", lambda: instances(consul, "database"))
     assert call(callers, consul.token, "PUT", "agent/service/deregister/database")[1] == 200
 

@@ -40,6 +40,7 @@ def names(cluster: LocalKubernetes, system: Consul, tmp_path_factory: pytest.Tem
     yield stack
     stack.pulumi("destroy", "--yes", "--skip-preview")
     write_corefile(system, original)
+    system.kubectl("delete", "configmap", "coredns-custom", "--ignore-not-found")
 
 
 @pytest.fixture(scope="module")
@@ -88,7 +89,9 @@ def test_one_setting_resolves_names_everywhere_until_the_destroy(names: Stack, s
     block = names.outputs()["corednsBlock"]
 
     # As in a drain.
+    stored = system.kubectl("get", "configmap", "coredns", "--output=yaml")
     system.kubectl("delete", "pod", "--selector=app.kubernetes.io/name=consul-dns")
+    assert system.kubectl("get", "configmap", "coredns", "--output=yaml") == stored
     assert corefile(system) == block + original
     # As in an upgrade of Kubernetes.
     write_corefile(system, original + OF_OTHERS)
@@ -153,6 +156,7 @@ def test_the_documented_blocks_work_in_coredns_and_in_a_nodes_cache(
     cache["spec"]["containers"][0]["image"] = COREDNS.reference
     cache = in_host_network(cache)
     with running(system, config, cache):
+        assert not resolves(anybody, "host", NAME, "127.0.0.53:5353")
         names.configure(names.settings | {"nodeAddresses": [f"{node}/32" for node in nodes]})
         names.up()
         for _ in range(10):

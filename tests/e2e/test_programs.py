@@ -34,6 +34,9 @@ FOLLOWERS = ("prometheus", "consul-template", "traefik", "haproxy", "nginx", "sp
 # Nomad has one client, and compares its services with it every 30 s.
 ABSENCE_SECONDS = dict.fromkeys(INSTANCES, 15) | {"hello": 45, "nomad-client": 45}
 
+# A sidecar moves these to another client.
+ANNOTATED = ("postgres", "orders")
+
 # The longest outage that a lock survives for certain: Consul's Go library gives up half a TTL after a renewal is due.
 SURVIVED_SECONDS = {"terraform": 7.5, "pulumi": 7.5, "vault": 15, "go": 30}
 
@@ -240,7 +243,8 @@ def test_a_program_answers_all_the_time(restart: Restart, name: str) -> None:
 
 @pytest.mark.parametrize("service", INSTANCES)
 def test_the_instances_stay_or_return(restart: Restart, service: str) -> None:
-    assert restart.seen.absence_seconds[service] <= (0 if restart.name == "leader" else ABSENCE_SECONDS[service])
+    stays = restart.name == "leader" or (restart.name == "clients" and service in ANNOTATED)
+    assert restart.seen.absence_seconds[service] <= (0 if stays else ABSENCE_SECONDS[service])
 
 
 @pytest.mark.usefixtures("restart")

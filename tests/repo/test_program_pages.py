@@ -1,8 +1,9 @@
-"""The pages of docs/programs. tests/e2e/test_programs.py follows them on a real cluster, in `make soak`."""
+"""The pages of docs/programs. tests/e2e/test_programs.py follows them on a real cluster, in `make programs`."""
 
 import re
 
 import pytest
+import yaml
 
 from tests.support.parsed_settings import parse
 from tests.support.program_pages import FOLDER, PAGES, Page, all_settings
@@ -33,6 +34,14 @@ def test_the_settings_of_a_page_are_valid(page: Page) -> None:
     parse(as_config(page.settings)).check_new_cluster()
 
 
+@pytest.mark.parametrize("name", ["access", "dns"])
+def test_the_settings_of_the_general_pages_are_valid(name: str) -> None:
+    blocks = re.findall(r"```yaml\n(consul-cluster:.*?)```", (FOLDER.parent / f"{name}.md").read_text(), re.DOTALL)
+    assert blocks
+    for block in blocks:
+        parse(as_config({key.partition(":")[2]: value for key, value in yaml.safe_load(block).items()}))
+
+
 def test_one_stack_can_have_the_settings_of_all_pages() -> None:
     parse(as_config(all_settings())).check_new_cluster()
 
@@ -45,7 +54,7 @@ def test_the_table_has_a_full_row_for_each_page() -> None:
 @pytest.mark.parametrize("name", PINS)
 def test_the_table_has_the_version_that_tests_run(name: str) -> None:
     file, before = PINS[name]
-    assert f"{before}{TABLE[name][0]}" in (part_kinds.HERE / file).read_text()
+    assert re.search(re.escape(before + TABLE[name][0]) + r"(?!\.?\d)", (part_kinds.HERE / file).read_text())
 
 
 def test_the_table_has_the_versions_of_prometheus_and_pulumi() -> None:

@@ -54,9 +54,6 @@ class Program:
         """Run the commands of the page's section *Check it*, and return what they print."""
         return self.shell(consul, self.page.block("Check it", "sh"), number, check=check)
 
-    def log(self, consul: Consul, number: int = 0) -> str:
-        return self.namespace(consul).kubectl("logs", self.pods[number], "--container=main")
-
     def start(self, consul: Consul, outputs: Mapping[str, Any]) -> None:
         """Create the namespace with the Secret `consul`, the page's files, and the pods."""
         namespace = self.namespace(consul)

@@ -1,9 +1,7 @@
 """What an entry of the setting `accessTokens` may do, and who may log in for it. Pure."""
 
 import re
-from collections.abc import Sequence
-from functools import partial
-from typing import Annotated, Any, Literal, Self, cast, get_args
+from typing import Annotated, Literal, Self, cast, get_args
 
 from pydantic import PlainValidator, model_validator
 
@@ -13,7 +11,6 @@ from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import SettingsModel, Word, distinct, matching
 
 Level = Literal["read", "write", "deny"]
-KeyLevel = Literal["read", "list", "write", "deny"]
 
 # These would end a string of Consul's rules, or begin an interpolation in it.
 _NOT_IN_PREFIX = re.compile(r'["\\]|\$\{')
@@ -21,18 +18,16 @@ _NOT_IN_PREFIX = re.compile(r'["\\]|\$\{')
 ACCESS_ALLOWED = (
     "a map from names (lower-case letters, digits and -, at most 63) to {keys, services, nodes, sessions, agent, "
     "queries, logins}. Each of the first six is read, write or deny, or a map from prefixes to these, such as "
-    '{"vault/": write}; keys also list. logins is a list of NAMESPACE/SERVICEACCOUNT, each namespace in '
+    '{"vault/": write}. logins is a list of NAMESPACE/SERVICEACCOUNT, each namespace in '
     "clientNamespaces. Empty if aclEnabled is false"
 )
 
 
-def _level(levels: Sequence[str], value: object, path: str = "") -> str:
-    """Return one of the levels. Raises Refusal for any other value."""
-    if isinstance(value, str) and (word := value.strip().lower()) in levels:
+def _level(value: object, path: str = "") -> str:
+    """Return a level. Raises Refusal for any other value."""
+    if isinstance(value, str) and (word := value.strip().lower()) in get_args(Level):
         return word
-    allowed = f"{', '.join(levels[:-1])} or {levels[-1]}"
-    if not path:
-        allowed += ", or a map from prefixes to these"
+    allowed = "read, write or deny" if path else "read, write or deny, or a map from prefixes to these"
     raise Refusal(allowed=allowed, path=path, value=NOT_SHOWN if value is None else value)
 
 
@@ -48,33 +43,28 @@ def _prefix(text: object) -> str:
     return prefix
 
 
-def _rule(levels: Sequence[str], value: object) -> str | dict[str, str]:
+def _rule(value: object) -> str | dict[str, str]:
     """Return a level for all names, or levels by prefix. Raises Refusal."""
     if not isinstance(value, dict):
-        return _level(levels, value)
+        return _level(value)
     rule: dict[str, str] = {}
     for written, level in cast("dict[object, object]", value).items():
         prefix, path = _prefix(written), as_path(str(written))
         if prefix in rule:
             raise Refusal(f'the prefix "{prefix}" is there twice', path=path, value=NOT_SHOWN)
-        rule[prefix] = _level(levels, level, path)
+        rule[prefix] = _level(level, path)
     return rule
 
 
-def _rule_of(levels: Any) -> PlainValidator:
-    # Pydantic's own validation of a union would report each alternative.
-    return PlainValidator(partial(_rule, get_args(levels)), json_schema_input_type=levels | dict[str, levels])
-
-
-Rule = Annotated[Level | dict[str, Level], _rule_of(Level)]
-KeyRule = Annotated[KeyLevel | dict[str, KeyLevel], _rule_of(KeyLevel)]
+# Pydantic's own validation of a union would report each alternative.
+Rule = Annotated[Level | dict[str, Level], PlainValidator(_rule, json_schema_input_type=Level | dict[str, Level])]
 Account = Annotated[Word, matching(f"{LABEL}/{LABEL}", f"NAMESPACE/SERVICEACCOUNT, each of {LABEL_ALLOWED}")]
 
 
 class AccessToken(SettingsModel):
     """What a token may do, for all names or by prefix, and the ServiceAccounts that may log in for such a token."""
 
-    keys: KeyRule = {}
+    keys: Rule = {}
     services: Rule = {}
     nodes: Rule = {}
     sessions: Rule = {}

@@ -91,7 +91,8 @@ class AccessSettings(Topic):
             "pods may log in for a token with these rules",
             allowed=ACCESS_ALLOWED,
             change=Change(
-                "in place, restarts no pod; other rules keep the token; removing an entry or a login revokes its tokens"
+                "in place, restarts no pod; changing the rules keeps the token; removing an entry or a login revokes "
+                "its tokens"
             ),
             # It has rules, and no token. As a secret, it would hide every text with "read" in it.
             secret=False,

@@ -50,8 +50,8 @@ class NetworkSettings(Topic):
     cluster_dns: Annotated[
         Literal["none", "coredns", "coredns-custom", "manual"],
         Setting(
-            purpose="How Kubernetes' DNS gets to forward Consul's names, so that every pod resolves them: the stack "
-            "changes the ConfigMap coredns, or coredns-custom (AKS, k3s), or you do (manual)",
+            purpose="Who makes Kubernetes' DNS forward Consul's names, so that every pod resolves them: the stack "
+            "(coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)",
             allowed="none, coredns, coredns-custom or manual",
             change=Change("in place, restarts no pod; the stack removes what it has added"),
         ),

@@ -20,7 +20,7 @@ while :; do
     elif is_taken; then
         fail "The Corefile has another block for $DOMAIN. Remove that block, or set clusterDns to manual"
     elif [ "$corefile" = "$others" ]; then
-        reason="The Corefile does not get the block. If others manage it, set clusterDns to manual"
+        reason="The block was not added to the Corefile. If others manage it, set clusterDns to manual"
     elif resolves; then
         echo "consul.service.$DOMAIN resolves"
         exit 0

@@ -31,7 +31,7 @@ def existing(declared: Iterable[Resource], objects: Sequence[Object], before: It
             "id": "/".join(metadata[key] for key in ("namespace", "name") if key in metadata),
             "inputs": inputs,
             "outputs": {
-                "__fieldManager": _manager(metadata, is_patch=resource["type"].endswith("Patch")),
+                "__fieldManager": _manager(metadata, inputs, is_patch=resource["type"].endswith("Patch")),
                 "__initialApiVersion": inputs["apiVersion"],
                 "__inputs": inputs,
             },
@@ -73,17 +73,20 @@ def _counterpart(inputs: Mapping[str, Any], objects: Sequence[Object]) -> Object
     )
 
 
-def _manager(metadata: Mapping[str, Any], *, is_patch: bool) -> str:
+def _manager(metadata: Mapping[str, Any], inputs: Mapping[str, Any], *, is_patch: bool) -> str:
     """Return the field manager of the lost state: only it can remove fields.
 
-    Pulumi's objects have labels and its patches have none, which tells their managers apart.
+    Pulumi's objects have labels and its patches have none, which tells their managers apart. Several stacks may patch
+    a ConfigMap, each with its own keys.
     https://kubernetes.io/docs/reference/using-api/server-side-apply/#managers
     """
+    keys = {f"f:{key}" for key in inputs["data"]} if is_patch and inputs["kind"] == "ConfigMap" else set[str]()
     managers = [
         entry["manager"]
         for entry in metadata["managedFields"]
         if entry["operation"] == "Apply"
         and entry["manager"].startswith("pulumi-kubernetes")
         and ("f:labels" in entry["fieldsV1"].get("f:metadata", {})) != is_patch
+        and keys <= entry["fieldsV1"].get("f:data", {}).keys()
     ]
     return managers[-1] if managers else "pulumi-kubernetes"

@@ -65,8 +65,8 @@ def requests(entries: Sequence[Mapping[str, Any]], limits: Limits) -> Iterator[R
             raise OperationError(f"The name of the key {key!a} is not valid UTF-8. {_REMEDY}")
         if len(value) > limits.value or (needed > limits.transaction and not fits_url(key)):
             raise OperationError(
-                f"The servers refuse the value of the key {key!a}, which has {len(value)} bytes. {_REMEDY}, or set "
-                f"maxValueSize to {needed} or more"
+                f"The servers refuse the value of the key {key!a}, which has {len(value)} bytes. {_REMEDY}, or raise "
+                "maxValueSize"
             )
         if needed > limits.transaction:
             yield Request(f"kv/{quote(key)}?flags={flags}", value, 1)

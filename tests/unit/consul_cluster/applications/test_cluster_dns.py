@@ -20,3 +20,8 @@ def test_the_setting_restarts_no_agent(value: str, kinds: list[str]) -> None:
     changed = {name for name, inputs in after.inputs.items() if before.inputs.get(name) != inputs}
     assert changed == POLICY | {f"{kind} consul-dns" for kind in kinds}
     assert all(after.of_kind(kind)["consul-dns"]["metadata"]["namespace"] == "kube-system" for kind in kinds)
+
+
+def test_the_variable_that_replaces_the_deployment_is_the_block() -> None:
+    deployment = declare(production(cluster_dns="coredns")).of_kind("Deployment")["consul-dns"]
+    assert deployment["spec"]["template"]["spec"]["containers"][0]["env"][0]["name"] == "BLOCK"

@@ -93,7 +93,7 @@ def test_another_block_for_the_domain_stays_the_only_one(tmp_path: Path, own: st
         (BLOCK + COREFILE, "echo Name:", 0, "consul.service.consul resolves"),
         (BLOCK + COREFILE, "echo NXDOMAIN", 1, "consul.service.consul does not resolve after 3 s"),
         ("consul {\n}\n", "echo Name:", 1, "The Corefile has another block for consul"),
-        (COREFILE, "echo Name:", 1, "The Corefile does not get the block"),
+        (COREFILE, "echo Name:", 1, "The block was not added to the Corefile"),
         ("", "echo Name:", 1, "Cannot read the ConfigMap coredns in kube-system (it has no Corefile)"),
     ],
 )

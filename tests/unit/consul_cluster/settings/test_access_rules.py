@@ -22,10 +22,10 @@ def rules(entry: Any, **others: str) -> str:
 
 
 def test_each_rule_is_one_for_a_prefix() -> None:
-    entry = {"keys": {"b/": "list", "a/": "write"}, "services": {"": "read", "db": "deny"}, "sessions": "write"}
+    entry = {"keys": {"b/": "read", "a/": "write"}, "services": {"": "read", "db": "deny"}, "sessions": "write"}
     assert rules(entry | {"nodes": "read", "agent": "read", "queries": {"q": "write"}}).splitlines() == [
         'key_prefix "a/" { policy = "write" }',
-        'key_prefix "b/" { policy = "list" }',
+        'key_prefix "b/" { policy = "read" }',
         'service_prefix "" { policy = "read" }',
         'service_prefix "db" { policy = "deny" }',
         'node_prefix "" { policy = "read" }',
@@ -43,7 +43,7 @@ def test_a_rule_as_people_type_it_is_the_clean_one(typed: dict[str, str]) -> Non
 @pytest.mark.parametrize(
     ("entry", "others", "message"),
     [
-        ({"keys": "rw"}, {}, '.app.keys = "rw" cannot be used; allowed: read, list, write or deny, or a map'),
+        ({"keys": "rw"}, {}, '.app.keys = "rw" cannot be used; allowed: read, write or deny, or a map'),
         ({"nodes": {"a": "list"}}, {}, '.app.nodes.a = "list" cannot be used; allowed: read, write or deny'),
         ({"keys": {"a": None}}, {}, ".app.keys.a cannot be used; allowed: read"),
         ({"keys": {"a/*": "read"}}, {}, '.app.keys["a/*"] cannot be used: a prefix has no wildcard: write "a/"'),

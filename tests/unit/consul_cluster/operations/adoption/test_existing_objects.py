@@ -45,6 +45,17 @@ def test_resources_without_an_object_are_left_out_with_the_dependencies_on_them(
     assert patch["dependencies"] == patch["propertyDependencies"]["metadata"] == ["Secret::there", "before"]
 
 
+def test_a_patch_of_a_shared_config_map_gets_the_manager_of_its_key() -> None:
+    patch, shared = resource("ConfigMapPatch", "shared"), found("ConfigMap", "shared")
+    patch["inputs"]["data"] = {"own.server": ""}
+    shared["metadata"]["managedFields"] = [
+        {"manager": f"pulumi-kubernetes-{name}", "operation": "Apply", "fieldsV1": {"f:data": {f"f:{name}.server": {}}}}
+        for name in ("own", "other")
+    ]
+    (adopted,) = existing([patch], [shared], [])
+    assert adopted["outputs"]["__fieldManager"] == "pulumi-kubernetes-own"
+
+
 def test_a_generated_name_is_that_of_the_object_with_the_same_data_or_of_the_newest() -> None:
     objects = [
         found("ConfigMap", "consul-0000000a", 1, data={"a": "1"}),

@@ -54,7 +54,7 @@ def test_a_value_that_fits_into_no_transaction_is_written_alone() -> None:
     [
         (
             entry("a", 301),
-            r"the key 'a', which has 301 bytes\..* maxValueSize to 4\d\d or",
+            r"the key 'a', which has 301 bytes\..* raise maxValueSize",
         ),
         (entry("a//b", 300), r"the key 'a//b', which has 300 bytes\."),
         (entry("../b", 300), r"the key '\.\./b', which has 300 bytes\."),
