@@ -14,14 +14,14 @@ from tests.support.pods import IDLE, pod, running
 from tests.support.stack import PROJECT_DIR, Stack
 
 PAGE = PROJECT_DIR / "docs" / "access.md"
-NAMESPACE = "vault"
+NAMESPACE = "secrets"
 VAULT = {
     "keys": {"vault/": "write", "vault/audit/": "deny"},
     "sessions": "write",
     "agent": "read",
     "services": {"vault": "write"},
     "queries": {"vault": "write"},
-    "logins": [f"{NAMESPACE}/vault"],
+    "logins": [f"{NAMESPACE}/server"],
 }
 TOKENS = {"vault": VAULT, "prometheus": {"agent": "read", "nodes": "read", "services": {"": "read"}}}
 
@@ -113,19 +113,19 @@ def test_the_documented_pod_logs_in_for_the_same_rules(callers: Consul, stack: S
     section = PAGE.read_text().partition("\n## A login\n")[2].partition("\n## ")[0]
     _, manifest = re.findall(r"```yaml\n(.*?)```", section, re.DOTALL)
     callers.kubectl("apply", "--filename=-", stdin=manifest.replace(".consul.svc", f".{consul.namespace}.svc"))
-    callers.kubectl("wait", "--for=condition=Ready", "pod/vault")
-    token = callers.kubectl("exec", "vault", "--container=program", "--", "cat", "/login/token")
+    callers.kubectl("wait", "--for=condition=Ready", "pod/server")
+    token = callers.kubectl("exec", "server", "--container=program", "--", "cat", "/login/token")
     assert allowed(callers, token) == meant_for("vault")
     consul_cluster(stack, "status", stack.name)
     callers.kubectl("delete", "--filename=-", stdin=manifest)
-    assert "vault_vault_vault" not in consul.consul("acl", "token", "list")
+    assert "secrets_server_vault" not in consul.consul("acl", "token", "list")
 
 
 def test_another_account_cannot_log_in(callers: Consul, stack: Stack) -> None:
     # With the name of the ServiceAccount, but in another namespace.
     elsewhere = Consul(stack.kubeconfig, "default")
-    with running(elsewhere, account("vault")):
-        login = {"AuthMethod": "vault_vault_vault", "BearerToken": elsewhere.kubectl("create", "token", "vault")}
+    with running(elsewhere, account("server")):
+        login = {"AuthMethod": "secrets_server_vault", "BearerToken": elsewhere.kubectl("create", "token", "server")}
         assert "Permission denied" in call(callers, "", "POST", "acl/login", json.dumps(login))[0]
 
 
@@ -160,8 +160,8 @@ def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consu
         return call(callers, token, "GET", "acl/token/self")[1] == 200
 
     first = stack.outputs()["accessTokens"]
-    with running(callers, account("vault")):
-        login = {"AuthMethod": "vault_vault_vault", "BearerToken": callers.kubectl("create", "token", "vault")}
+    with running(callers, account("server")):
+        login = {"AuthMethod": "secrets_server_vault", "BearerToken": callers.kubectl("create", "token", "server")}
         logged_in = json.loads(call(callers, "", "POST", "acl/login", json.dumps(login))[0])["SecretID"]
     second = update(serviceKeys=[2, 1], accessTokens=TOKENS | {"vault": VAULT | {"keys": "write"}})
     assert second["vault"] != first["vault"]
