@@ -163,6 +163,8 @@ def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consu
     with running(callers, account("server")):
         login = {"AuthMethod": "secrets_server_vault", "BearerToken": callers.kubectl("create", "token", "server")}
         logged_in = json.loads(call(callers, "", "POST", "acl/login", json.dumps(login))[0])["SecretID"]
+    consul.consul("acl", "policy", "delete", "-name=consul-cluster-access-prometheus")
+    assert "lacks the policy of the tokens" in consul_cluster(stack, "status", stack.name, check=False)
     second = update(serviceKeys=[2, 1], accessTokens=TOKENS | {"vault": VAULT | {"keys": "write"}})
     assert second["vault"] != first["vault"]
     for token in (first["vault"], second["vault"], logged_in):

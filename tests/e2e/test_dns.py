@@ -110,9 +110,11 @@ def test_one_setting_resolves_names_everywhere_until_the_destroy(names: Stack, s
 def test_a_second_block_for_the_domain_is_refused(names: Stack, system: Consul) -> None:
     taken = corefile(system) + "consul {\n    errors\n    forward . 10.96.0.99\n}\n"
     write_corefile(system, taken)
-    names.configure(SETTINGS | {"clusterDns": "coredns"})
-    assert "The Corefile has another block for consul" in names.refused()
-    assert corefile(system) == taken
+    for value in ("coredns", "coredns-custom"):
+        names.configure(SETTINGS | {"clusterDns": value})
+        assert "CoreDNS has another block for consul" in names.refused()
+        assert corefile(system) == taken
+    assert not system.kubectl("get", "configmap", "coredns-custom", "--ignore-not-found")
 
 
 def test_coredns_custom_gets_a_key_until_the_destroy(names: Stack, system: Consul, anybody: Consul) -> None:

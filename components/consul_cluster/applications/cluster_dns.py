@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
+from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ConfigMapPatch, ContainerArgsDict, PodTemplateSpecArgsDict, ServiceAccount
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy
@@ -23,7 +24,8 @@ from consul_cluster.settings import ResourceAmounts, Resources
 
 _SCRIPTS = Path(__file__).parent / "scripts"
 KEEP = (_SCRIPTS / "corefile.sh", _SCRIPTS / "keep_block.sh")
-CHECK = (_SCRIPTS / "corefile.sh", _SCRIPTS / "check_names.sh")
+CHECK_NAMES = (_SCRIPTS / "corefile.sh", _SCRIPTS / "check_names.sh")
+CHECK_ZONE = (_SCRIPTS / "corefile.sh", _SCRIPTS / "check_zone.sh")
 
 # A kubelet updates the files of a ConfigMap within 90 s, and CoreDNS looks at them every 15 to 45 s.
 _LOAD_MINUTES = 3
@@ -44,50 +46,67 @@ def coredns_block(cluster: Cluster, services: Services) -> pulumi.Output[str]:
 
 
 def create_cluster_dns(cluster: Cluster, services: Services, opts: pulumi.ResourceOptions) -> None:
-    """Add the server block to CoreDNS's configuration, if the settings allow it. A destroy removes it."""
-    settings, block = cluster.settings, coredns_block(cluster, services)
-    if settings.cluster_dns == "coredns":
-        _create_editor(cluster, block, opts)
-    elif settings.cluster_dns == "coredns-custom":
-        # The key has the domain, so Kubernetes refuses a second cluster with the same domain as a conflict.
+    """Add the server block to CoreDNS's configuration, if the settings allow it. A destroy removes it.
+
+    The pods are in CoreDNS's namespace: docs/adr/0039-a-pod-edits-the-corefile.md.
+    """
+    if cluster.settings.cluster_dns not in ("coredns", "coredns-custom"):
+        return
+    block = coredns_block(cluster, services)
+    # A pod needs them until it has ended.
+    permitted = _after(opts, *_create_account(cluster, opts), _create_policy(cluster, opts))
+    if key := _custom_key(cluster):
+        # Kubernetes refuses the same key of a second cluster as a conflict.
         ConfigMapPatch(
             cluster.naming.dns_service,
             metadata={"namespace": DNS_NAMESPACE, "name": "coredns-custom"},
-            data={f"{settings.domain}.server": block},
-            opts=opts,
+            data={key: block},
+            opts=_after(opts, _create_check(cluster, block, CHECK_ZONE, permitted)),
         )
+    else:
+        _create_check(cluster, block, CHECK_NAMES, _after(permitted, _create_editor(cluster, block, permitted)))
 
 
-def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.ResourceOptions) -> None:
-    """Create the pod that edits the Corefile, and a Job that waits until names resolve, or says why they do not.
+def _after(opts: pulumi.ResourceOptions, *resources: pulumi.Resource) -> pulumi.ResourceOptions:
+    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=resources))
 
-    Both are in CoreDNS's namespace: docs/adr/0039-a-pod-edits-the-corefile.md.
-    """
-    own, name = cluster.naming.dns_service, _name(cluster)
+
+def _custom_key(cluster: Cluster) -> str:
+    """Return the cluster's key in the ConfigMap coredns-custom; empty if it has none."""
+    return f"{cluster.settings.domain}.server" if cluster.settings.cluster_dns == "coredns-custom" else ""
+
+
+def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.ResourceOptions) -> Deployment:
+    """Create the pod that keeps the block in the Corefile."""
+    own = cluster.naming.dns_service
     labels = _labels(cluster, own)
-    metadata: ObjectMetaArgsDict = {"namespace": DNS_NAMESPACE, "name": name, "labels": labels}
-    annotations = waivers(cluster.settings) | TOKEN_WAIVER
-    options = pulumi.ResourceOptions(
-        # The pod needs them until it has ended.
-        depends_on=[*_create_account(cluster, metadata, opts), _create_policy(cluster, metadata, opts)],
-        # A pod removes only the block that it knows, and only if its Deployment is deleted.
-        replace_on_changes=["spec.template.spec.containers[0].env[0]"],
-        delete_before_replace=True,
+    # A pod removes only the block that it knows, and only if its Deployment is deleted.
+    replaced = pulumi.ResourceOptions(
+        replace_on_changes=["spec.template.spec.containers[0].env[0]"], delete_before_replace=True
     )
-    editor = Deployment(
+    return Deployment(
         own,
-        metadata={**metadata, "annotations": annotations | PROBE_WAIVER},
+        metadata={**_metadata(cluster), "annotations": waivers(cluster.settings) | TOKEN_WAIVER | PROBE_WAIVER},
         spec={
             "replicas": 1,
             "selector": {"match_labels": labels},
             "template": _template(cluster, block, labels, KEEP, "Always"),
         },
-        opts=pulumi.ResourceOptions.merge(opts, options),
+        opts=pulumi.ResourceOptions.merge(opts, replaced),
     )
-    labels = _labels(cluster, f"{own}-check")
-    spec = once(_template(cluster, block, labels, CHECK, "Never"), _MINUTES)
-    after = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[editor]))
-    awaited_job(own, {**metadata, "labels": labels}, annotations, spec, _MINUTES, after)
+
+
+def _create_check(
+    cluster: Cluster, block: pulumi.Output[str], script: Sequence[Path], opts: pulumi.ResourceOptions
+) -> Job:
+    """Create the Job that ends the update with the reason if CoreDNS cannot use the block."""
+    own = cluster.naming.dns_service
+    spec = once(_template(cluster, block, _labels(cluster, f"{own}-check"), script, "Never"), _MINUTES)
+    return awaited_job(own, _metadata(cluster), waivers(cluster.settings) | TOKEN_WAIVER, spec, _MINUTES, opts)
+
+
+def _metadata(cluster: Cluster) -> ObjectMetaArgsDict:
+    return {"namespace": DNS_NAMESPACE, "name": _name(cluster), "labels": _labels(cluster, cluster.naming.dns_service)}
 
 
 def _name(cluster: Cluster) -> str:
@@ -109,6 +128,7 @@ def _template(
         # It is the first, for `replace_on_changes`.
         "BLOCK": block.apply(lambda text: json.dumps(text)[1:-1]),
         "DOMAIN": settings.domain,
+        "OWN_KEY": _custom_key(cluster),
         "ACCOUNT_DIR": "/var/run/secrets/kubernetes.io/serviceaccount",
         "CONFIG_MAP": f"/api/v1/namespaces/{DNS_NAMESPACE}/configmaps/coredns",
         "DEPLOYMENT": f"/apis/apps/v1/namespaces/{DNS_NAMESPACE}/deployments/{name}",
@@ -133,11 +153,11 @@ def _template(
     }
 
 
-def _create_policy(cluster: Cluster, metadata: ObjectMetaArgsDict, opts: pulumi.ResourceOptions) -> NetworkPolicy:
+def _create_policy(cluster: Cluster, opts: pulumi.ResourceOptions) -> NetworkPolicy:
     """Let nobody call the pods. They may call every address: that of Kubernetes' API depends on the platform."""
     return NetworkPolicy(
         cluster.naming.dns_service,
-        metadata=metadata,
+        metadata=_metadata(cluster),
         spec={
             "pod_selector": {"match_labels": {_PART_OF: _name(cluster)}},
             "policy_types": ["Ingress", "Egress"],
@@ -147,14 +167,15 @@ def _create_policy(cluster: Cluster, metadata: ObjectMetaArgsDict, opts: pulumi.
     )
 
 
-def _create_account(
-    cluster: Cluster, metadata: ObjectMetaArgsDict, opts: pulumi.ResourceOptions
-) -> list[pulumi.Resource]:
-    """Create a ServiceAccount that may change CoreDNS's ConfigMap, and read its own Deployment."""
+def _create_account(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
+    """Create a ServiceAccount that may change CoreDNS's ConfigMap, and read its own Deployment.
+
+    It is the same for both values of the setting: the editor needs it until it is deleted, after a change of the value.
+    """
     # Few clusters need this module, and its import takes time.
     from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
 
-    own, name = cluster.naming.dns_service, _name(cluster)
+    own, name, metadata = cluster.naming.dns_service, _name(cluster), _metadata(cluster)
     account = ServiceAccount(
         own,
         metadata=with_extra(metadata, cluster.settings.extra_metadata.service_accounts),
@@ -166,6 +187,7 @@ def _create_account(
         metadata=metadata,
         rules=[
             {"api_groups": [""], "resources": ["configmaps"], "resource_names": ["coredns"], "verbs": ["get", "patch"]},
+            {"api_groups": [""], "resources": ["configmaps"], "resource_names": ["coredns-custom"], "verbs": ["get"]},
             {"api_groups": ["apps"], "resources": ["deployments"], "resource_names": [name], "verbs": ["get"]},
         ],
         opts=opts,

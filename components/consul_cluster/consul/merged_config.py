@@ -6,7 +6,14 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE, client_config, default_config, server_config
+from consul_cluster.consul.agent_config import (
+    CLIENT_FILE,
+    SERVER_FILE,
+    client_config,
+    default_config,
+    server_config,
+    size_limits,
+)
 from consul_cluster.identity import PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
@@ -52,14 +59,14 @@ def refused_configs(naming: Naming, settings: Settings) -> Iterator[Problem]:
             keys = {entry.key for entry in settings.entries()}
             instead = ", ".join(to_camel(key) for key in owned if to_camel(key) in keys)
             reason = f"it must not have {', '.join(owned)}{f': set {instead}' if instead else ''}"
+            if any(f"limits.{key}" in owned for key in size_limits(settings)):
+                reason += ", because maxValueSize is set"
             yield settings.problem(name, NOT_SHOWN, reason)
         elif settings.acl_enabled and (registered := sorted(_REGISTRATIONS & {key.lower() for key in extra})):
             reason = f"it must not have {', '.join(registered)}, which need a token: no ConfigMap may have a secret"
             yield settings.problem(name, NOT_SHOWN, f"{reason}. A service can register itself, with serviceTokens")
         elif settings.acl_enabled and _has_blind_watch(extra):
-            reason = (
-                "its watches have no token, so they would see nothing. Run consul watch in a pod, with accessTokens"
-            )
+            reason = "ACLs would show its watches nothing. Run consul watch in a pod, with accessTokens"
             yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed="")
 
 
@@ -107,4 +114,4 @@ def _owned_keys(config: Mapping[str, Any], extra: Mapping[str, Any], path: str =
         elif isinstance(added, dict) and isinstance(own, dict | None):
             yield from _owned_keys(cast("dict[str, Any]", own or {}), cast("dict[str, Any]", added), f"{name}.")
         elif own is not None:
-            yield name
+            yield f"{name} other than as a map" if isinstance(own, dict) else name

@@ -14,7 +14,8 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
 
     Raises OperationError if the server does not answer.
     """
-    tokens = {token["AccessorID"]: token["Description"] for token in server.call("acl/tokens")}
+    listed = server.call("acl/tokens")
+    tokens = {token["AccessorID"]: token["Description"] for token in listed}
     declared, revoked = set(cluster.record[ACCESSORS]), set(cluster.record[REVOKED_ACCESSORS])
     own = server.call("acl/token/self")["AccessorID"]
     # A leader creates a management token with a random accessor ID. It replaces one of the declared tokens.
@@ -23,9 +24,13 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
     old = revoked & set(tokens)
     if len(cluster.declared_generations[MANAGEMENT_KEYS]) == 1:
         old |= initial - {own}
+    # Consul lists a token without the policies that were deleted.
+    granted = {token["AccessorID"] for token in listed if token.get("Policies") or token.get("ServiceIdentities")}
+    powerless = sorted(tokens[accessor] for accessor in (declared & tokens.keys()) - granted)
     found = [
         *([f"lacks {missing} of the {len(declared)} declared tokens"] if missing > 0 else []),
         *([f"still has the old tokens {', '.join(sorted(old))}"] if old else []),
+        *([f"lacks the policy of the tokens {', '.join(powerless)}"] if powerless else []),
         *_login_problems(cluster, server),
     ]
     if not found:

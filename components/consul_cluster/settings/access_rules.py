@@ -40,6 +40,8 @@ def _prefix(text: object) -> str:
     if "*" in prefix:
         reason = f'a prefix has no wildcard: write "{prefix.partition("*")[0]}" for all names that begin with it'
         raise Refusal(reason, path=path, value=NOT_SHOWN)
+    if text and not prefix:
+        raise Refusal('it would cover all names: write "" if you mean that', path=path, value=NOT_SHOWN)
     return prefix
 
 

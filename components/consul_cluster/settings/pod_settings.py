@@ -26,6 +26,8 @@ from consul_cluster.settings.value_types import (
 OWN_LABELS = {NAME_LABEL, INSTANCE_LABEL, COMPONENT_LABEL}
 """The labels by which Services, StatefulSets and NetworkPolicies select pods."""
 
+_FOREIGN_LABELS = f"labels other than {', '.join(sorted(OWN_LABELS))}"
+
 OWN_VARIABLES = {
     *("AGENT_KEYRING", "ATTEMPT", "CA_FILE", "FORMED_FILE", "JOIN_URL", "KEYRING", "MANAGEMENT_TOKEN_FILE"),
     *("MANAGEMENT_TOKEN_GENERATION", "NODE_ID_FILE", "POD_IP", "POD_NAME", "REMOVED_CAS", "SERVERS", "VOTER_FILE"),
@@ -94,7 +96,7 @@ Argument = Annotated[Text, only(_fits, _TOO_LONG)]
 class ObjectMetadata(SettingsModel):
     """Labels and annotations for the objects of a kind."""
 
-    labels: Annotated[Labels, only(lambda labels: not OWN_LABELS & labels.keys())] = {}
+    labels: Annotated[Labels, only(lambda labels: not OWN_LABELS & labels.keys(), _FOREIGN_LABELS)] = {}
     annotations: Annotations = {}
 
 

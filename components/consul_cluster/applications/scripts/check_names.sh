@@ -1,10 +1,5 @@
 # Wait until Kubernetes' DNS resolves Consul's names by the block. After $TIMEOUT seconds, print the reason and fail.
 
-fail() {
-    echo "$1: docs/dns.md"
-    exit 1
-}
-
 # Each query reaches a random pod of CoreDNS.
 resolves() {
     for _ in $(seq 20); do
@@ -17,8 +12,8 @@ while :; do
     if ! read_corefile; then
         reason="Cannot read the ConfigMap coredns in kube-system ($found). For another DNS, set clusterDns to manual"
         case $found in *'error: 404'*) fail "$reason" ;; esac
-    elif is_taken; then
-        fail "The Corefile has another block for $DOMAIN. Remove that block, or set clusterDns to manual"
+    elif serves "$others" "$imported"; then
+        fail "$TAKEN"
     elif [ "$corefile" = "$others" ]; then
         reason="The block was not added to the Corefile. If others manage it, set clusterDns to manual"
     elif resolves; then

@@ -12,8 +12,8 @@ write_corefile() {
 keep_block() {
     if ! read_corefile; then
         echo "Cannot read the ConfigMap coredns: $found"
-    elif is_taken; then
-        echo "The Corefile has another block for $DOMAIN"
+    elif serves "$others" "$imported"; then
+        echo "$TAKEN"
         write_corefile "$others"
     elif [ "$corefile" = "$others" ]; then
         write_corefile "$BLOCK$others" && echo "Added the block for $DOMAIN to the Corefile"

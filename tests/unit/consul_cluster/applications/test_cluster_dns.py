@@ -11,7 +11,7 @@ POLICY = {"ConsulCluster consul", "NetworkPolicy consul-agents"}
     ("value", "kinds"),
     [
         ("manual", []),
-        ("coredns-custom", ["ConfigMapPatch"]),
+        ("coredns-custom", ["ConfigMapPatch", "Job", "NetworkPolicy", "Role", "RoleBinding", "ServiceAccount"]),
         ("coredns", ["Deployment", "Job", "NetworkPolicy", "Role", "RoleBinding", "ServiceAccount"]),
     ],
 )

@@ -9,12 +9,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consul_cluster.applications.cluster_dns import CHECK, KEEP
+from consul_cluster.applications.cluster_dns import CHECK_NAMES, CHECK_ZONE, KEEP
 from consul_cluster.kubernetes.scripts import read_script
 from tests.support.scripts import fake_clock, write_program
 
 BLOCK = "consul:53 {\n    forward . 10.96.0.7\n}\n"
 COREFILE = ".:53 {\n    kubernetes cluster.local {\n        namespaces consul\n    }\n}\n"
+
+TAKEN = "CoreDNS has another block for consul"
 
 API = """\
 import json, pathlib, sys
@@ -22,6 +24,10 @@ folder, arguments = pathlib.Path(sys.argv[0]).parent, sys.argv[1:]
 stored = json.loads((folder / "stored").read_text())
 if "/deployment?" in arguments[-1]:
     print((folder / "deployment").read_text())
+elif "-custom?" in arguments[-1]:
+    if not (folder / "custom").exists():
+        sys.exit("curl: (22) The requested URL returned error: 404")
+    print((folder / "custom").read_text())
 elif "PATCH" in arguments:
     patch = json.load(open("/dev/fd/3"))
     assert patch["metadata"] == stored["metadata"]
@@ -31,8 +37,8 @@ else:
 """
 
 
-def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "") -> tuple[int, str, str]:
-    """Run the check with the command `lookup`, or else one round of the editor.
+def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "", key: str = "") -> tuple[int, str, str]:
+    """Run the check of names with the command `lookup`, that of the zone for a `key`, or else one round of the editor.
 
     Return the exit code, the output and the Corefile.
     """
@@ -49,12 +55,13 @@ def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "") -
         "KUBERNETES_SERVICE_PORT": "443",
         "BLOCK": json.dumps(BLOCK)[1:-1],
         "DOMAIN": "consul",
+        "OWN_KEY": key,
         "ACCOUNT_DIR": str(folder),
         "CONFIG_MAP": "/coredns",
         "DEPLOYMENT": "/deployment",
         "TIMEOUT": "3",
     }
-    command = ["sh", "-c", read_script(*(CHECK if lookup else KEEP))]
+    command = ["sh", "-c", read_script(*(CHECK_NAMES if lookup else CHECK_ZONE if key else KEEP))]
     result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
     return result.returncode, result.stdout, json.loads((folder / "stored").read_text())["data"]["Corefile"]
 
@@ -81,10 +88,32 @@ def test_the_block_ends_with_the_deployment(tmp_path: Path, deployment: str) -> 
 
 
 @pytest.mark.parametrize("own", ["", BLOCK])
-@pytest.mark.parametrize("keys", ["consul:53", "consul", "\tConsul.:53", "dns://consul", "a consul:53 b", "consul,\nb"])
+@pytest.mark.parametrize(
+    "keys", ["consul:53", "consul", "\tConsul.:53", "dns://consul", "a consul:53 b", "consul\n", "consul,\nb"]
+)
 def test_another_block_for_the_domain_stays_the_only_one(tmp_path: Path, own: str, keys: str) -> None:
     others = f"{COREFILE}{keys} {{\n    errors\n}}\n"
-    assert run(tmp_path, own + others) == (0, "The Corefile has another block for consul\n", others)
+    _, said, corefile = run(tmp_path, own + others)
+    assert (said.startswith(TAKEN), corefile) == (True, others)
+
+
+@pytest.mark.parametrize(
+    ("corefile", "custom", "code"),
+    [
+        pytest.param(COREFILE, {"consul.server": BLOCK, "a.override": "forward consul 1.1.1.1"}, 0, id="its own key"),
+        pytest.param(COREFILE, {"mine.server": BLOCK, "other.server": "a {\n}"}, 1, id="another key"),
+        pytest.param(BLOCK + COREFILE, {}, 1, id="the Corefile"),
+    ],
+)
+def test_a_key_must_be_the_only_block(tmp_path: Path, corefile: str, custom: dict[str, str], code: int) -> None:
+    (tmp_path / "custom").write_text(json.dumps({"data": custom}, indent=2))
+    result = run(tmp_path, corefile, key="consul.server")
+    assert (result[0], result[1].startswith(TAKEN)) == (code, bool(code))
+
+
+def test_the_corefile_gets_no_block_that_it_imports(tmp_path: Path) -> None:
+    (tmp_path / "custom").write_text(json.dumps({"data": {"consul.server": BLOCK}}, indent=2))
+    assert run(tmp_path, COREFILE)[2] == COREFILE
 
 
 @pytest.mark.parametrize(
@@ -92,7 +121,7 @@ def test_another_block_for_the_domain_stays_the_only_one(tmp_path: Path, own: st
     [
         (BLOCK + COREFILE, "echo Name:", 0, "consul.service.consul resolves"),
         (BLOCK + COREFILE, "echo NXDOMAIN", 1, "consul.service.consul does not resolve after 3 s"),
-        ("consul {\n}\n", "echo Name:", 1, "The Corefile has another block for consul"),
+        ("consul {\n}\n", "echo Name:", 1, TAKEN),
         (COREFILE, "echo Name:", 1, "The block was not added to the Corefile"),
         ("", "echo Name:", 1, "Cannot read the ConfigMap coredns in kube-system (it has no Corefile)"),
     ],

@@ -41,7 +41,7 @@ def test_a_limit_of_values_for_one_role_is_a_warning() -> None:
     assert "Set maxValueSize instead" in warning
     assert [*unequal_limits(NAMING, development(server_config=larger, client_config=larger))] == []
     (problem,) = refused_configs(NAMING, development(server_config=larger, max_value_size="2Mi"))
-    assert "limits.kv_max_value_size" in problem.reason
+    assert "limits.kv_max_value_size, because maxValueSize is set" in problem.reason
 
 
 @pytest.mark.parametrize(
@@ -55,4 +55,4 @@ def test_a_limit_of_values_for_one_role_is_a_warning() -> None:
 )
 def test_a_watch_that_would_see_nothing_is_refused(changes: dict[str, Any], refused: bool) -> None:
     problems = refused_configs(NAMING, development(**changes))
-    assert ["watches have no token" in str(problem) for problem in problems] == [True] * refused
+    assert ["show its watches nothing" in str(problem) for problem in problems] == [True] * refused

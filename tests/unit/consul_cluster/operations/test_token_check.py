@@ -26,8 +26,18 @@ HEALTHY = {"random": INITIAL_MANAGEMENT, "web": "consul-cluster service-web", "a
         (HEALTHY | {"first": INITIAL_MANAGEMENT}, (1,), "still has the old tokens first"),
         (HEALTHY | {"first": INITIAL_MANAGEMENT}, (2, 1), None),
         ({"random": INITIAL_MANAGEMENT, "old": ""}, (1,), "lacks 1 of the 2 declared tokens and still has the old"),
+        (HEALTHY | {"web": "powerless"}, (1,), "lacks the policy of the tokens powerless"),
     ],
-    ids=["healthy", "renamed", "lost", "old", "old management", "management during a rotation", "lost and old"],
+    ids=[
+        "healthy",
+        "renamed",
+        "lost",
+        "old",
+        "old management",
+        "management during a rotation",
+        "lost and old",
+        "policy",
+    ],
 )
 def test_only_lost_and_old_tokens_are_a_problem(
     tokens: dict[str, str], generations: tuple[int, ...], problem: str | None, monkeypatch: pytest.MonkeyPatch
@@ -65,7 +75,10 @@ def problem_with(
     """Return the problem if Consul has these tokens and auth methods."""
     answers = {
         "acl/token/self": {"AccessorID": "random"},
-        "acl/tokens": [{"AccessorID": accessor, "Description": text} for accessor, text in tokens.items()],
+        "acl/tokens": [
+            {"AccessorID": accessor, "Description": text, "Policies": [] if text == "powerless" else [{}]}
+            for accessor, text in tokens.items()
+        ],
         "acl/auth-methods": [
             {"Name": "by_hand", "Description": ""},
             *({"Name": name, "Description": LOGIN_DESCRIPTION} for name in methods),

@@ -48,6 +48,7 @@ def test_a_rule_as_people_type_it_is_the_clean_one(typed: dict[str, str]) -> Non
         ({"keys": {"a": None}}, {}, ".app.keys.a cannot be used; allowed: read"),
         ({"keys": {"a/*": "read"}}, {}, '.app.keys["a/*"] cannot be used: a prefix has no wildcard: write "a/"'),
         ({"keys": {"a": "read", "/a": "deny"}}, {}, 'the prefix "a" is there twice'),
+        ({"services": {" ": "write"}}, {}, 'it would cover all names: write ""'),
         ({"key": "read"}, {}, ".app.key cannot be used: there is no such key"),
         ({"logins": ["shop/web"], "keys": "deny"}, {}, ".app cannot be used: it allows nothing"),
         ({"logins": ["web"], "keys": "read"}, {}, "allowed: NAMESPACE/SERVICEACCOUNT"),
@@ -78,7 +79,7 @@ def test_no_prefix_ends_its_rule(prefix: str) -> None:
         text = rules({"keys": {prefix: "read"}})
     except SettingsError as error:
         (problem,) = error.problems
-        assert "a prefix is text without" in problem.reason
+        assert problem.reason.startswith(("a prefix is text", "it would cover"))
     else:
         assert re.fullmatch(r'key_prefix "[^"\\\n]*" \{ policy = "read" \}\n', text)
         assert "${" not in text

@@ -32,7 +32,9 @@ def cluster(monkeypatch: pytest.MonkeyPatch) -> Stack:
         if path == "acl/auth-methods":
             return []
         assert path == "acl/tokens"
-        return [{"AccessorID": accessor, "Description": text} for accessor, text in cluster.answer.items()]
+        return [
+            {"AccessorID": accessor, "Description": text, "Policies": [{}]} for accessor, text in cluster.answer.items()
+        ]
 
     monkeypatch.setattr(Server, "call", answer)
     return cluster
