@@ -137,7 +137,7 @@ def test_clients_check_an_address_outside_their_namespaces(callers: Consul, cons
     elsewhere = Consul(consul.kubeconfig, "default")
     with running(elsewhere, pod("unlisted", WEB_SERVER)):
         check(elsewhere.address("unlisted"))
-        wait_for("blocked check", lambda: "i/o timeout" in str(instances(consul, "database", "")))
+        wait_for("blocked check", lambda: "i/o timeout" in call(callers, consul.token, "GET", "agent/checks")[0])
     check(database)
     wait_for("healthy instance", lambda: instances(consul, "database"))
     assert call(callers, consul.token, "PUT", "agent/service/deregister/database")[1] == 200

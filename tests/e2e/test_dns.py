@@ -158,9 +158,12 @@ def test_the_documented_blocks_work_in_coredns_and_in_a_nodes_cache(
     cache["spec"]["containers"][0]["image"] = COREDNS.reference
     cache = in_host_network(cache)
     with running(system, config, cache):
-        assert not resolves(anybody, "host", NAME, "127.0.0.53:5353")
+        # A node may always call its own pods, so ask the server on another node.
+        server = Consul(names.kubeconfig, SETTINGS["namespace"]).address("consul-0")
+        assert not resolves(anybody, "host", NAME, f"{server}:8600")
         names.configure(names.settings | {"nodeAddresses": [f"{node}/32" for node in nodes]})
         names.up()
+        assert resolves(anybody, "host", NAME, f"{server}:8600")
         for _ in range(10):
             assert resolves(anybody, "host", NAME, "127.0.0.53:5353")
             assert resolves(anybody, "host", NAME, address)

@@ -23,7 +23,8 @@ keep_block() {
 # The block stays if only the pod ends, for example in a drain.
 stop() {
     deployment=$(api "$DEPLOYMENT" --retry 2 --retry-connrefused 2>&1)
-    case $deployment in *'"deletionTimestamp": '* | *'error: 404'*) ;; *) exit 0 ;; esac
+    # The Deployment contains this script, with a backslash before each quote.
+    case $deployment in *'"deletionTimestamp": '* | curl:*'error: 404') ;; *) exit 0 ;; esac
     for _ in 1 2 3; do
         read_corefile && write_corefile "$others" && exit 0
         sleep 1

@@ -16,6 +16,9 @@ from tests.support.scripts import fake_clock, write_program
 BLOCK = "consul:53 {\n    forward . 10.96.0.7\n}\n"
 COREFILE = ".:53 {\n    kubernetes cluster.local {\n        namespaces consul\n    }\n}\n"
 
+RUNNING = json.dumps({"command": read_script(*KEEP)}, indent=2)
+DELETED = "curl: (22) The requested URL returned error: 404"
+
 TAKEN = "CoreDNS has another block for consul"
 
 API = """\
@@ -37,7 +40,9 @@ else:
 """
 
 
-def run(folder: Path, corefile: str, deployment: str = "{}", lookup: str = "", key: str = "") -> tuple[int, str, str]:
+def run(
+    folder: Path, corefile: str, deployment: str = RUNNING, lookup: str = "", key: str = ""
+) -> tuple[int, str, str]:
     """Run the check of names with the command `lookup`, that of the zone for a `key`, or else one round of the editor.
 
     Return the exit code, the output and the Corefile.
@@ -80,9 +85,7 @@ def test_the_block_is_there_once_and_outlives_the_pod(tmp_path: Path, before: st
     assert (code, corefile) == (0, after)
 
 
-@pytest.mark.parametrize(
-    "deployment", ['"deletionTimestamp": "2026"', "curl: (22) The requested URL returned error: 404"]
-)
+@pytest.mark.parametrize("deployment", ['"deletionTimestamp": "2026"', DELETED])
 def test_the_block_ends_with_the_deployment(tmp_path: Path, deployment: str) -> None:
     assert run(tmp_path, COREFILE + BLOCK + "# end", deployment) == (0, "", COREFILE + "# end")
 
@@ -137,4 +140,4 @@ def test_the_check_names_the_cause(tmp_path: Path, corefile: str, lookup: str, c
 def test_the_text_of_others_is_kept(tmp_path_factory: pytest.TempPathFactory, others: str) -> None:
     _, _, added = run(tmp_path_factory.mktemp("add"), others)
     assert added == BLOCK + others
-    assert run(tmp_path_factory.mktemp("remove"), added, "error: 404") == (0, "", others)
+    assert run(tmp_path_factory.mktemp("remove"), added, DELETED) == (0, "", others)
