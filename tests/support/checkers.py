@@ -59,7 +59,7 @@ def checkov(manifests: Sequence[Manifest]) -> Score:
     """Run checkov offline. The share is the number of passed checks, divided by that of passed and failed checks."""
     arguments = ["--framework", "kubernetes", "--skip-download", "--quiet", "--compact", "--output", "json"]
     program = [sys.executable, "-m", "checkov.main"]
-    environment = {"PYTHONPATH": str(toolchain.python_packages("checkov"))}
+    environment = {"PYTHONPATH": str(toolchain.part_folder("checkov"))}
     with tempfile.TemporaryDirectory() as folder:
         (Path(folder) / "manifests.yaml").write_text(yaml.safe_dump_all(manifests))
         report = json.loads(_run([*program, "--directory", folder, *arguments], environment=environment))

@@ -25,7 +25,6 @@ __all__ = [
     "kubernetes_schemas",
     "part_folder",
     "pulumi_environment",
-    "python_packages",
     "users_kubectl",
     "users_pulumi",
 ]
@@ -59,11 +58,6 @@ def consul_image(part: str = "consul-image") -> Path:
 def kubernetes_schemas(part: str = "kubernetes-schemas") -> Path:
     """Return the folder of Kubernetes' JSON schemas, one a kind: `{{.ResourceKind}}{{.KindSuffix}}.json`."""
     return _folder(parts.named(part))
-
-
-def python_packages(name: str) -> Path:
-    """Return the folder of a part's Python packages, to be put on PYTHONPATH."""
-    return _folder(parts.named(name))
 
 
 def part_folder(name: str) -> Path:
