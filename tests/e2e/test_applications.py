@@ -63,13 +63,17 @@ def test_tags_metadata_ports_and_a_grpc_check(apps: Consul, consul: Consul) -> N
     )
     named["spec"]["shareProcessNamespace"] = True
     # An agent is the only gRPC server in the image. It has no health service, and says so by gRPC.
-    grpc = application("grpc", ["consul", "agent", "-dev", "-client=0.0.0.0"], port="8502", check="grpc")
+    late = "until [ -e /tmp/start ]; do sleep 0.2; done; exec consul agent -dev -client=0.0.0.0"
+    grpc = application("grpc", ["sh", "-c", late], port="8502", check="grpc")
     with running(apps, account("named"), account("grpc"), workload("StatefulSet", named), grpc):
         service = wait_for("instance", lambda: instances(consul, "named"))[0]["Service"]
         assert (service["Port"], service["Tags"]) == (80, ["v2", rule])
         assert service["Meta"] == {"team": "Zoë", "query": "a=b", "pod-name": "named-0", "k8s-namespace": "apps"}
         lookup = ("nslookup", "-type=srv", "named.service.admin.port.consul", "127.0.0.1:8600")
         wait_for("port in DNS", lambda: " 8080 " in consul.run("consul-0", *lookup))
+        # The check is critical all the time, and the log has each reason.
+        wait_for("refused connection", lambda: "connection refused" in sidecar_log(apps, "grpc"))
+        apps.run("grpc", "sh", "-c", "touch /tmp/start")
         wait_for("answer by gRPC", lambda: "code = Unimplemented" in sidecar_log(apps, "grpc"))
         apps.run("named-0", "sh", "-c", "rm /tmp/health")
         wait_for("critical instance", lambda: not instances(consul, "named"), 15)

@@ -5,8 +5,12 @@ umask 077
 export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical
 definition=$1 client= node= registered= rounds=0 failures=0 fetched_at=0 logged_in_at=0 ending=
 
-# `say MESSAGE [DETAILS]`: print both, unless the last message was the same.
-say() { [ "$1" = "${said-}" ] || echo "$*"; said=$1; }
+# `say MESSAGE [DETAILS]`: print both, unless the last line differs only in the numbers of its details, such as a port or a time.
+say() {
+    gist=$1${2:+$(echo "$2" | tr -d 0-9)}
+    [ "$gist" = "${said-}" ] || echo "$*"
+    said=$gist
+}
 # In the background, because a shell handles a signal only between two foreground commands.
 pause() { sleep "$1" & wait $!; }
 bracketed() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac; }
