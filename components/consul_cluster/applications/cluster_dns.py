@@ -8,17 +8,16 @@ from pathlib import Path
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.batch.v1 import Job
-from pulumi_kubernetes.core.v1 import ConfigMapPatch, ContainerArgsDict, PodTemplateSpecArgsDict, ServiceAccount
+from pulumi_kubernetes.core.v1 import ConfigMapPatch, PodTemplateSpecArgsDict, ServiceAccount
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import DNS_NAMESPACE
-from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once
+from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.pod import pod_spec
 from consul_cluster.network.services import Services, dns_host
 from consul_cluster.settings import ResourceAmounts, Resources
 
@@ -134,15 +133,7 @@ def _template(
         "DEPLOYMENT": f"/apis/apps/v1/namespaces/{DNS_NAMESPACE}/deployments/{name}",
         "TIMEOUT": str(_LOAD_MINUTES * 60),
     }
-    container: ContainerArgsDict = {
-        "name": "script",
-        "image": settings.image,
-        "command": ["sh", "-c", read_script(*script)],
-        "env": variables(environment),
-        "termination_message_policy": "FallbackToLogsOnError",
-        "resources": requirements(_RESOURCES),
-        "security_context": CONTAINER_SECURITY,
-    }
+    container = script_container(settings.image, script, environment, _RESOURCES)
     return {
         "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
         "spec": {

@@ -102,14 +102,7 @@ def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> 
         **script.environment,
     }
     container: ContainerArgsDict = {
-        "name": "script",
-        "image": settings.image,
-        "command": ["sh", "-c", read_script(*script.paths)],
-        "env": variables(environment),
-        # `pulumi up` shows the last lines of the log if the Job fails.
-        "termination_message_policy": "FallbackToLogsOnError",
-        "resources": requirements(script.resources or settings.client_resources),
-        "security_context": CONTAINER_SECURITY,
+        **script_container(settings.image, script.paths, environment, script.resources or settings.client_resources),
         "volume_mounts": [TLS_MOUNT, *script.mounts],
     }
     pod: PodSpecArgsDict = {
@@ -120,6 +113,22 @@ def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> 
         pod["init_containers"] = [*script.before]
     metadata = with_extra({"labels": naming.job_labels(name)}, settings.extra_metadata.pods)
     return once({"metadata": metadata, "spec": pod}, script.minutes)
+
+
+def script_container(
+    image: str, paths: Sequence[Path], environment: Mapping[str, pulumi.Input[str]], resources: Resources
+) -> ContainerArgsDict:
+    """Return a container that runs the parts of a shell script."""
+    return {
+        "name": "script",
+        "image": image,
+        "command": ["sh", "-c", read_script(*paths)],
+        "env": variables(environment),
+        # `pulumi up` shows the last lines of the log if the script fails.
+        "termination_message_policy": "FallbackToLogsOnError",
+        "resources": requirements(resources),
+        "security_context": CONTAINER_SECURITY,
+    }
 
 
 def once(template: PodTemplateSpecArgsDict, minutes: int) -> JobSpecArgsDict:
