@@ -19,6 +19,7 @@ from consul_cluster.settings.consul_settings import ConsulSettings
 from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
 from consul_cluster.settings.kubernetes_syntax import is_service_name
+from consul_cluster.settings.mesh_rule_settings import MeshRuleSettings
 from consul_cluster.settings.monitoring_settings import MonitoringSettings
 from consul_cluster.settings.network_settings import NetworkSettings, first_misfit
 from consul_cluster.settings.parsing import ParsedSettings
@@ -46,6 +47,7 @@ class Settings(
     MonitoringSettings,
     IngressSettings,
     NetworkSettings,
+    MeshRuleSettings,
     AccessSettings,
     SnapshotSettings,
     KeySettings,
@@ -97,6 +99,10 @@ class Settings(
         yield from self._token_conflicts()
 
     def _token_conflicts(self) -> Iterator[Conflict]:
+        for name in ("intentions", "config_entries", "mesh_access_logs"):
+            if getattr(self, name) and not self.acl_enabled:
+                reason = "aclEnabled is false, and the mesh's rules need ACLs: remove one of the settings"
+                yield Conflict([name], reason, value=NOT_SHOWN)
         if (tokens := len(self.service_tokens) + len(self.access_tokens) + len(self.outside_agents)) > MOST_ENTRIES:
             reason = f"serviceTokens, accessTokens and outsideAgents have {tokens} entries together"
             yield Conflict(["service_tokens", "access_tokens"], f"{reason}; at most {MOST_ENTRIES}")

@@ -19,6 +19,8 @@ from tests.support.graph import development
 ROOT = Path(__file__).parents[3]
 EXAMPLE: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "yaml" / "Pulumi.yaml").read_text())
 ARGUMENTS: dict[str, Any] = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"]}
+STRINGS = {"type": "array", "items": {"type": "string", "plain": True}, "plain": True}
+ANY_MAP = {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}, "plain": True}
 
 
 @pytest.fixture(scope="module")
@@ -51,6 +53,8 @@ def test_name_and_description_are_those_of_the_project(schema: dict[str, Any]) -
         ("storageNodes", {"type": "array", "items": {"type": "string", "plain": True}}),
         ("serverResources", {"$ref": "#/types/consul-cluster:index:Resources"}),
         ("serverConfig", {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}}),
+        ("intentions", {"type": "object", "additionalProperties": STRINGS}),
+        ("configEntries", {"type": "array", "items": ANY_MAP}),
     ],
 )
 def test_an_argument_has_the_type_of_the_setting(schema: dict[str, Any], name: str, expected: dict[str, Any]) -> None:
