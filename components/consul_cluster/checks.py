@@ -7,6 +7,7 @@ import pulumi
 
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import refused_configs
+from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
@@ -24,6 +25,7 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         *refused_configs(naming, settings),
         *unknown_services(naming, settings),
         *unusable_names(naming, settings),
+        *unusable_entries(naming, settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
     ]:
         raise SettingsError(problems)

@@ -9,6 +9,7 @@ from pulumi_kubernetes.core.v1 import ConfigMap, Secret, SecretPatch
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, acl_config
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
+from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
 from consul_cluster.identity import CLIENT, HEALTH, SERVER, SNAPSHOT
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
@@ -72,6 +73,8 @@ def create_acl(
         if token.rules
     }
     policies[REVOKED] = revoked.apply(lambda ids: "".join(f"{accessor}\n" for accessor in ids))
+    if entries := entries_file(cluster.settings):
+        policies[ENTRIES_FILE] = entries
     return Acl(
         tokens,
         seeds,

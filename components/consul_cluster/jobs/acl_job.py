@@ -1,4 +1,4 @@
-"""The Job that creates the ACL policies and tokens. Only pods inside the cluster can reach Consul's API."""
+"""The Job that writes ACL policies, tokens and config entries. Only pods inside the cluster can reach Consul's API."""
 
 import json
 from collections.abc import Sequence
@@ -7,6 +7,7 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import VolumeArgsDict, VolumeMountArgsDict
 
+from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
@@ -19,15 +20,33 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
+from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
 from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.order import known_after
+from consul_cluster.settings import Settings
+from consul_cluster.settings.mesh_rule_settings import KINDS
 from consul_cluster.trust.fingerprint import fingerprint
 
 # Servers with expired certificates answer no call, so wait until they have reloaded, and two minutes more.
 _MINUTES = RELOAD_MINUTES + 2
+
+# The servers have just accepted the ACLs, so only an election can delay the config entries.
+_ENTRIES_SECONDS = 60
+
+
+def entries_environment(settings: Settings) -> dict[str, str]:
+    """Return the variables of apply_entries.sh."""
+    return {
+        "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
+        "ENTRY_KINDS": ",".join(KINDS),
+        "ENTRY_MARK": "=".join(*MARK.items()),
+        "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
+        "REFUSED": str(ENTRIES_REFUSED),
+        "DATACENTER": settings.datacenter,
+    }
 
 
 def create_acl_job(
@@ -58,6 +77,7 @@ def create_acl_job(
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
+        **entries_environment(settings),
     }
     secrets = {"tokens": acl.job}
     if settings.has_logins:
@@ -67,7 +87,7 @@ def create_acl_job(
             reviewer.data.apply(lambda data: fingerprint(json.dumps(data, sort_keys=True)))
         )
     script = Script(
-        [SCRIPTS / name for name in ("management_token.sh", "apply_logins.sh", "apply_acls.sh")],
+        [SCRIPTS / name for name in ("management_token.sh", "apply_logins.sh", "apply_acls.sh", "apply_entries.sh")],
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,
@@ -78,9 +98,11 @@ def create_acl_job(
                 for name, secret in secrets.items()
             ),
             {"name": "policies", "config_map": {"name": acl.policies.metadata.name}},
+            {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}},
         ],
         mounts=[
             MANAGEMENT_MOUNT,
+            TEMPORARY_MOUNT,
             *(
                 VolumeMountArgsDict(name=name, mount_path=f"{ACL_DIR}/{name}", read_only=True)
                 for name in (*secrets, "policies")

@@ -6,6 +6,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX
+from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.temporary_pod import temporary_pod
@@ -15,13 +16,17 @@ from consul_cluster.operations.terminal import OperationError
 # `acl.tokens.master` before Consul 1.11.
 _MANAGEMENT = {"Bootstrap Token (Global Management)", "Master Token"}
 
+# Print what the script says only if it fails. A config entry of the snapshot may be in the way of the stack's, and the
+# restore must still come to its end.
+_RUN_JOB = f'said=$(sh -c "$1") || {{ status=$?; echo "$said"; [ "$status" = {ENTRIES_REFUSED} ]; }}'
+
 # A Go template that prints the keys of a Secret, without the values.
 _KEYS = "{{range $key, $value := .data}}{{$key}} {{end}}"
 
 
 @contextmanager
 def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[], None]]:
-    """Yield a function that creates the cluster's own tokens, and deletes those of another cluster.
+    """Yield a function that creates the cluster's own tokens and config entries, and deletes another cluster's tokens.
 
     It runs the script of the ACL Job in a pod that has already started, so nothing that it needs can be missing when
     the data has been replaced. Raises OperationError if the pod does not start.
@@ -34,7 +39,9 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
     with temporary_pod(server, cluster.naming.acl, template) as pod:
 
         def create() -> None:
-            pod.run('sh -c "$1"', template["spec"]["containers"][0]["command"][-1])
+            if refused := pod.run(_RUN_JOB, template["spec"]["containers"][0]["command"][-1]):
+                again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
+                print(f"warning: the snapshot's config entries stay. {refused}Then run {again}", flush=True)
             _delete_others(server, declared)
 
         yield create

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterator
+from contextlib import nullcontext
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import IO, Any
@@ -9,11 +10,13 @@ from unittest.mock import Mock
 
 import pytest
 
+from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
+from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.restore import restore
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import Input, OperationError, run
 
 OWN_TOKEN, FOREIGN_TOKEN = "own-secret", "foreign-secret"
 
@@ -173,6 +176,20 @@ def test_another_cluster_is_replaced_by_this_one(file: Path, capsys: pytest.Capt
     for token in (OWN_TOKEN, FOREIGN_TOKEN):
         assert token not in printed
         assert not [argument for argument in server.arguments if token in argument]
+
+
+@pytest.mark.parametrize(("status", "warns"), [(0, False), (ENTRIES_REFUSED, True), (1, None)])
+def test_only_refused_config_entries_let_the_restore_go_on(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], status: int, warns: bool | None
+) -> None:
+    def in_shell(_: FakeServer, script: str, *__: str) -> str:
+        return run(["sh", "-ec", script, "sh", f"echo the reason; exit {status}"])
+
+    with own_tokens(FakeServer(), CLUSTER) as create:
+        monkeypatch.setattr(FakeServer, "run", in_shell)
+        with pytest.raises(OperationError, match="the reason") if warns is None else nullcontext():
+            create()
+    assert ("the reason" in capsys.readouterr().out) is bool(warns)
 
 
 def test_an_interrupted_restore_says_what_to_do(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -1,0 +1,134 @@
+"""The config entries that the ACL Job writes (docs/intentions.md), and the services that they name. Pure."""
+
+import json
+import re
+from collections.abc import Iterator
+from typing import Any, NamedTuple, cast
+
+from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
+from consul_cluster.settings.mesh_rule_settings import (
+    ANY_SERVICE,
+    INTENTIONS,
+    KINDS,
+    ONLY_NAMES,
+    PROXY_DEFAULTS,
+    key_in,
+    value_in,
+)
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.validation_errors import as_path
+
+ConfigEntry = dict[str, Any]
+
+MARK = {"managed-by": PROJECT}
+"""The Meta of the stack's entries. The Job changes and deletes only entries that have it."""
+
+ENTRIES_FILE = "entries"
+"""The key of the ACL Job's ConfigMap with the entries."""
+
+ENTRIES_REFUSED = 3
+"""The ACL Job's exit code if the ACLs are in place, and another attempt would not write the config entries either."""
+
+# The ConfigMap may have 1 MiB, and also has the ACL policies.
+_MOST_KIB = 256
+
+_PROXY = "-sidecar-proxy"
+
+
+class Mention(NamedTuple):
+    """A service that is the source or the destination of an intention, and its place in a setting."""
+
+    service: str
+    field: str
+    path: str
+
+
+def mesh_entries(settings: Settings) -> list[ConfigEntry]:
+    """Return the stack's config entries with their mark, each kind after those on which it may depend."""
+    entries = [*settings.config_entries]
+    entries += [
+        {"Kind": INTENTIONS, "Name": name, "Sources": [{"Name": each, "Action": "allow"} for each in sorted(sources)]}
+        for name, sources in settings.intentions.items()
+        # Consul refuses an entry without sources.
+        if sources
+    ]
+    if settings.mesh_access_logs:
+        empty = {"Kind": PROXY_DEFAULTS, "Name": ONLY_NAMES[PROXY_DEFAULTS]}
+        defaults = next((entry for entry in entries if entry["Kind"] == PROXY_DEFAULTS), empty)
+        entries = [entry for entry in entries if entry is not defaults]
+        enabled = key_in(value_in(defaults, "AccessLogs") or {}, "Enabled")
+        entries.append(_with(defaults, "AccessLogs", {enabled: True}))
+    entries.sort(key=lambda entry: (KINDS.index(entry["Kind"]), entry["Name"]))
+    return [_with(entry, "Meta", MARK) for entry in entries]
+
+
+def _with(entry: ConfigEntry, stanza: str, values: dict[str, Any]) -> ConfigEntry:
+    """Return an entry with more values in one of its maps."""
+    return entry | {key_in(entry, stanza): {**(value_in(entry, stanza) or {}), **values}}
+
+
+def entries_file(settings: Settings) -> str:
+    """Return the file that jobs/scripts/apply_entries.sh reads: a line `KIND/NAME JSON` for each entry."""
+    return "".join(f"{entry['Kind']}/{entry['Name']} {_request(entry)}\n" for entry in mesh_entries(settings))
+
+
+def _request(entry: ConfigEntry) -> str:
+    # Consul refuses the key Name in the entry `mesh`.
+    body = {key: value for key, value in entry.items() if (entry["Kind"], key) != ("mesh", "Name")}
+    return json.dumps(body, sort_keys=True, separators=(",", ":"))
+
+
+def mentions(settings: Settings) -> Iterator[Mention]:
+    """Yield the sources and destinations of all intentions, except `*` and the services of other clusters."""
+    return (mention for mention in _mentions(settings) if mention.service != ANY_SERVICE)
+
+
+def _mentions(settings: Settings) -> Iterator[Mention]:
+    for name, sources in settings.intentions.items():
+        yield Mention(name, "intentions", as_path(name))
+        yield from (Mention(each, "intentions", f"{as_path(name)}[{index}]") for index, each in enumerate(sources))
+    for index, entry in enumerate(settings.config_entries):
+        if entry["Kind"] != INTENTIONS:
+            continue
+        yield Mention(entry["Name"], "config_entries", f"[{index}].Name")
+        listed = value_in(entry, "Sources")
+        for number, source in enumerate(cast("list[Any]", listed) if isinstance(listed, list) else []):
+            if (name := value_in(source, "Name")) and not value_in(source, "Peer"):
+                yield Mention(str(name), "config_entries", f"[{index}].{key_in(entry, 'Sources')}[{number}]")
+
+
+def listed_services(settings: Settings) -> set[str]:
+    """Return the services that have a token or a login of their own."""
+    return {*(entry.partition("/")[0] for entry in settings.service_tokens), *settings.login_services}
+
+
+def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
+    """Yield a problem for each source or destination that cannot exist, and one if the entries are too large."""
+    listed = listed_services(settings)
+    for service, field, path in mentions(settings):
+        if reason := _why_impossible(service, naming, listed):
+            yield settings.problem(field, service, reason, path)._replace(allowed="")
+    if (size := len(entries_file(settings)) // 1024) > _MOST_KIB:
+        reason = f'intentions and configEntries have {size} KiB as JSON; at most {_MOST_KIB} KiB. Use "*" for more'
+        field = "intentions" if settings.intentions else "config_entries"
+        yield settings.problem(field, NOT_SHOWN, reason)._replace(allowed="")
+
+
+def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
+    """Return why no service in the mesh can have a name, and what to do; or an empty string."""
+    if not re.fullmatch(LABEL, service):
+        return f'no service has such a name; allowed: {LABEL_ALLOWED}; or "*" for all'
+    if service.endswith(_PROXY):
+        return f"a proxy has the identity of its service: write {service.removesuffix(_PROXY)}"
+    if service == AGENT:
+        return "Consul's servers are not in the mesh, and tokens decide who may call them: remove it"
+    # No annotation gives these names (applications/annotation_rules.py), but a setting can.
+    if service not in listed and re.fullmatch(f"default|{naming.reserved_services}", service):
+        return (
+            "no pod can register a service with this name. A service has the name of its pods' ServiceAccount: create "
+            "one for them, and write its name"
+        )
+    return ""

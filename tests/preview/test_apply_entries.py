@@ -1,0 +1,260 @@
+"""The script that writes config entries, in the shell of Consul's image, against a real Consul with ACLs."""
+
+import json
+import os
+import socket
+import ssl
+import subprocess
+from collections.abc import Iterator
+from contextlib import ExitStack
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+from uuid import uuid4
+
+import httpx
+import pytest
+import yaml
+
+from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, MARK, entries_file
+from consul_cluster.jobs import SCRIPTS
+from consul_cluster.jobs.acl_job import entries_environment
+from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.settings.mesh_rule_settings import KINDS
+from tests.support.consul import wait_for
+from tests.support.parsed_settings import parse
+from tests.support.scripts import write_program
+from tests.support.settings import as_config
+from tests.support.stack import PROJECT_DIR
+from tools import toolchain
+
+SCRIPT = "set -u\n" + read_script(SCRIPTS / "management_token.sh", SCRIPTS / "apply_entries.sh")
+TOKEN = str(uuid4())
+
+Entry = dict[str, Any]
+
+
+def defaults(name: str, protocol: str = "http") -> Entry:
+    return {"Kind": "service-defaults", "Name": name, "Protocol": protocol}
+
+
+def splitter(name: str, *targets: Entry) -> Entry:
+    return {"Kind": "service-splitter", "Name": name, "Splits": [{"Weight": 50, **target} for target in targets]}
+
+
+def resolver(name: str, *subsets: str) -> Entry:
+    filters = {subset: {"Filter": f"Service.Meta.version == {subset}"} for subset in subsets}
+    return {"Kind": "service-resolver", "Name": name, "ConnectTimeout": "15s", "Subsets": filters}
+
+
+def router(name: str, target: str) -> Entry:
+    route = {"match": {"http": {"path_prefix": "/v2"}}, "destination": {"service": target, "request_timeout": "3s"}}
+    return {"kind": "service-router", "name": name, "routes": [route]}
+
+
+def by_path(name: str) -> Entry:
+    permission = {"Action": "allow", "HTTP": {"PathPrefix": "/v2"}}
+    return {"Kind": "service-intentions", "Name": name, "Sources": [{"Name": "web", "Permissions": [permission]}]}
+
+
+CANARY = splitter("api", {"Service": "api"}, {"Service": "next"})
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+@dataclass(frozen=True)
+class Agent:
+    """A Consul that stands for the cluster, and a folder with what the Job's pod has."""
+
+    api: httpx.Client
+    folder: Path
+
+    def apply(self, *entries: Entry, **others: Any) -> tuple[int, str]:
+        """Return the exit code and the output of the script for these settings."""
+        settings = parse(as_config({"configEntries": entries, **others}))
+        (self.folder / "entries").write_text(entries_file(settings))
+        # In a pod, the temporary agent has Consul's default ports for itself.
+        ports = "-server-port={} -serf-lan-port={}".format(*free_ports(2))
+        text = f'[ "$1" != agent ] || set -- "$@" {ports}\nexec {toolchain.binary("consul")} "$@"'
+        write_program(self.folder / "bin", "consul", text)
+        environment = entries_environment(settings) | {
+            "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}",
+            "TMPDIR": str(self.folder / "tmp"),
+            "ENTRIES": str(self.folder / "entries"),
+            "MANAGEMENT_DIR": str(self.folder / "management"),
+            "CONSUL_HTTP_ADDR": str(self.api.base_url).removesuffix("/v1/"),
+            "CONSUL_CACERT": ssl.get_default_verify_paths().cafile,
+        }
+        command = [self.folder / "bin" / "sh", "-c", SCRIPT]
+        result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=50)
+        assert (result.stderr, [*(self.folder / "tmp").iterdir()]) == ("", [])
+        assert TOKEN not in result.stdout
+        return result.returncode, result.stdout
+
+    def applied(self, *entries: Entry, **others: Any) -> dict[str, Entry]:
+        """Run the script, which must succeed, and return Consul's entries."""
+        assert self.apply(*entries, **others) == (0, "The config entries are in place\n")
+        return self.entries()
+
+    def refused(self, *entries: Entry, **others: Any) -> str:
+        """Run the script, which must fail and change nothing, and return its output."""
+        before = self.entries()
+        code, said = self.apply(*entries, **others)
+        assert (code, self.entries()) == (ENTRIES_REFUSED, before), said
+        return said
+
+    def entries(self) -> dict[str, Entry]:
+        """Return Consul's entries by KIND/NAME."""
+        listed = (entry for kind in KINDS for entry in self.api.get(f"config/{kind}").json())
+        return {f"{entry['Kind']}/{entry.get('Name', 'mesh')}": entry for entry in listed}
+
+    def write(self, entry: Entry) -> None:
+        """Write an entry by hand."""
+        self.api.put("config", json=entry).raise_for_status()
+
+    def allows(self, source: str, destination: str) -> bool:
+        """Return whether the intentions allow a connection."""
+        names = {"source": source, "destination": destination}
+        return self.api.get("connect/intentions/check", params=names).json()["Allowed"]
+
+
+@pytest.fixture
+def agent(tmp_path: Path) -> Iterator[Agent]:
+    for name in ("bin", "tmp", "management"):
+        (tmp_path / name).mkdir()
+    (tmp_path / "management" / "token").write_text(TOKEN)
+    subprocess.run([toolchain.binary("busybox"), "--install", "-s", tmp_path / "bin"], check=True)
+    ports = dict(zip(("http", "server", "serf_lan"), free_ports(3), strict=True))
+    config = {
+        "ports": ports | dict.fromkeys(("dns", "grpc", "grpc_tls", "serf_wan"), -1),
+        "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN}},
+        "disable_update_check": True,
+    }
+    (tmp_path / "agent.json").write_text(json.dumps(config))
+    command = [toolchain.binary("consul"), "agent", "-dev", f"-config-file={tmp_path / 'agent.json'}"]
+    api = httpx.Client(base_url=f"http://127.0.0.1:{ports['http']}/v1/", headers={"X-Consul-Token": TOKEN})
+
+    def is_ready() -> bool:
+        try:
+            return api.delete("config/service-intentions/none").is_success
+        except httpx.TransportError:
+            return False
+
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process, api:
+        try:
+            wait_for("leader", is_ready)
+            yield Agent(api, tmp_path)
+        finally:
+            process.kill()
+
+
+def test_intentions_follow_the_setting(agent: Agent) -> None:
+    assert agent.applied() == {}
+    agent.applied(intentions={"db": ["web"], "*": ["admin"], "login": ["*"]})
+    allowed = [("web", "db"), ("admin", "db"), ("admin", "web"), ("other", "login")]
+    assert [pair for pair in [*allowed, ("db", "web"), ("other", "db")] if agent.allows(*pair)] == allowed
+    assert [*agent.applied(intentions={"db": ["api"], "login": []})] == ["service-intentions/db"]
+    assert (agent.allows("api", "db"), agent.allows("web", "db")) == (True, False)
+    assert agent.applied() == {}
+
+
+def test_every_kind_is_written_once_and_deleted(agent: Agent) -> None:
+    listener = {"Port": 8080, "Protocol": "http", "Services": [{"Name": "api"}]}
+    entries = [
+        {"Kind": "exported-services", "Services": [{"Name": "db", "Consumers": [{"Peer": "west"}]}]},
+        {"Kind": "terminating-gateway", "Name": "out", "Services": [{"Name": "billing"}]},
+        {"Kind": "ingress-gateway", "Name": "in", "Listeners": [listener]},
+        by_path("api") | {"JWT": {"Providers": [{"Name": "login"}]}},
+        router("api", "next"),
+        CANARY,
+        resolver("next", "v1"),
+        defaults("db", "tcp") | {"meta": {"team": 'a "b" \\ ü\n'}},
+        {"Kind": "jwt-provider", "Name": "login", "JSONWebKeySet": {"Local": {"JWKS": "e30="}}},
+        {"kind": "proxy-defaults", "config": {"protocol": "http"}, "access_logs": {"type": "stderr"}},
+        {"Kind": "mesh", "TLS": {"Incoming": {"TLSMinVersion": "TLSv1_3"}}},
+    ]
+    written = agent.applied(*entries, meshAccessLogs=True)
+    assert [entry["Kind"] for entry in written.values()] == [*KINDS]
+    assert all(entry["Meta"].items() >= MARK.items() for entry in written.values())
+    assert written["service-defaults/db"]["Meta"]["team"] == 'a "b" \\ ü\n'
+    assert written["proxy-defaults/global"]["AccessLogs"] == {"Enabled": True, "Type": "stderr"}
+    assert agent.applied(*entries, meshAccessLogs=True) == written
+    assert agent.applied() == {}
+
+
+def test_the_temporary_agent_accepts_what_consul_lists(agent: Agent) -> None:
+    """Otherwise it would lack an entry of others on which one of the stack depends."""
+    agent.write({"Kind": "proxy-defaults", "Name": "global", "Config": {"protocol": "http"}})
+    agent.write(resolver("api", "v1", "v2"))
+    assert "service-splitter/api" in agent.applied(splitter("api", {"ServiceSubset": "v1"}, {"ServiceSubset": "v2"}))
+
+
+def test_the_examples_of_the_manual_are_accepted(agent: Agent) -> None:
+    blocks = (PROJECT_DIR / "docs" / "intentions.md").read_text().split("```yaml\n")[1:]
+    examples = [yaml.safe_load(block.partition("```")[0]) for block in blocks]
+    assert agent.applied(**{key.partition(":")[2]: value for each in examples for key, value in each.items()})
+
+
+def test_a_protocol_changes_below_entries_that_need_it(agent: Agent) -> None:
+    def tied(protocol: str) -> list[Entry]:
+        services = [defaults(name, protocol) for name in ("api", "next", "edge")]
+        return [*services, CANARY, router("edge", "api"), by_path("api"), defaults("other"), router("other", "other")]
+
+    before, after = agent.applied(*tied("http")), agent.applied(*tied("grpc"))
+    assert after.keys() == before.keys()
+    assert after["service-defaults/next"]["Protocol"] == "grpc"
+    for untouched in ("service-router/other", "service-intentions/api"):
+        assert after[untouched] == before[untouched]
+    plain = agent.applied(defaults("api", "tcp"), intentions={"api": ["web"]})
+    assert [*plain] == ["service-defaults/api", "service-intentions/api"]
+
+
+def test_subsets_are_replaced(agent: Agent) -> None:
+    routers: set[int] = set()
+    for old, new in (("v1", "v2"), ("v2", "v3"), ("blue", "green")):
+        split = splitter("api", {"ServiceSubset": old}, {"ServiceSubset": new})
+        entries = agent.applied(defaults("api"), resolver("api", old, new), split, router("api", "api"))
+        routers.add(entries["service-router/api"]["CreateIndex"])
+        assert {*entries["service-resolver/api"]["Subsets"]} == {old, new}
+    assert len(routers) == 1
+
+
+@pytest.mark.parametrize(
+    ("entries", "reason"),
+    [
+        ([defaults("api") | {"Protocl": "x"}], 'write service-defaults/api: Request decoding failed: 1 error occurred'),
+        ([defaults("api"), splitter("api", {})], "write service-splitter/api: the sum of all split weights must be"),
+        ([defaults("api"), defaults("next", "grpc"), CANARY], "uses inconsistent protocols"),
+        ([CANARY], "does not permit advanced routing"),
+        ([by_path("db")], "write service-intentions/db: service \"db\" has protocol \"tcp\""),
+    ],
+    ids=["unknown key", "bad value", "two protocols", "no protocol", "paths without HTTP"],
+)  # fmt: skip
+def test_a_bad_set_changes_nothing(agent: Agent, entries: list[Entry], reason: str) -> None:
+    agent.applied(defaults("api"), defaults("next"), CANARY, intentions={"cache": ["web"]})
+    assert reason in agent.refused(*entries, intentions={"queue": ["web"]})
+
+
+def test_entries_of_others_stay(agent: Agent) -> None:
+    agent.write({"Kind": "service-intentions", "Name": "DB", "Sources": [{"Name": "web", "Action": "allow"}]})
+    agent.write({"Kind": "proxy-defaults", "Name": "global", "Config": MARK})
+    agent.write(defaults("by hand/1") | {"Meta": {"managed-by": "terraform"}})
+    foreign = agent.entries()
+    assert "did not write them: service-intentions/db\n" in agent.refused(intentions={"db": ["api"], "api": ["web"]})
+    assert "did not write them: proxy-defaults/global\n" in agent.refused(meshAccessLogs=True)
+    agent.applied(intentions={"api": ["web"]})
+    assert agent.applied() == foreign
+
+
+def test_an_entry_stays_on_which_one_of_others_depends(agent: Agent) -> None:
+    agent.applied(defaults("api"), intentions={"db": ["web"]})
+    agent.write(router("api", "api"))
+    assert 'Cannot delete service-defaults/api: discovery chain "api"' in agent.refused()
+
+
+def test_the_mark_hands_an_entry_over(agent: Agent) -> None:
+    agent.write(defaults("api") | {"Meta": MARK})
+    assert agent.applied(defaults("api", "grpc"))["service-defaults/api"]["Protocol"] == "grpc"

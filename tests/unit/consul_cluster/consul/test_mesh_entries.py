@@ -1,0 +1,86 @@
+"""The config entries that the settings declare."""
+
+import json
+from typing import Any
+
+import pulumi
+import pytest
+
+from consul_cluster.consul.mesh_entries import MARK, entries_file, mesh_entries, unusable_entries
+from consul_cluster.naming import Naming
+from tests.support.graph import declare, development
+
+
+def problems(**changes: Any) -> list[str]:
+    return [*map(str, unusable_entries(Naming("consul", "consul"), development(**changes)))]
+
+
+def test_an_intention_allows_its_sources_in_any_order() -> None:
+    sources = [{"Name": "*", "Action": "allow"}, {"Name": "web", "Action": "allow"}]
+    expected = [{"Kind": "service-intentions", "Name": "db", "Sources": sources, "Meta": MARK}]
+    assert mesh_entries(development(intentions={"db": ["web", "*"], "cache": []})) == expected
+
+
+def test_entries_follow_those_on_which_they_may_depend() -> None:
+    kinds = ["service-router", "service-splitter", "service-resolver", "service-defaults"]
+    entries = [{"kind": kind, "name": "api"} for kind in kinds]
+    settings = development(config_entries=entries, intentions={"api": ["web"]}, mesh_access_logs=True)
+    assert [each["Kind"] for each in mesh_entries(settings)] == ["proxy-defaults", *kinds[::-1], "service-intentions"]
+
+
+def test_the_mark_and_the_access_logs_join_what_an_entry_has() -> None:
+    entry = {"kind": "proxy-defaults", "access_logs": {"type": "stderr", "enabled": True}, "meta": {"team": "shop"}}
+    settings = development(config_entries=[entry], mesh_access_logs=True)
+    (merged,) = mesh_entries(settings)
+    assert (merged["access_logs"], merged["meta"]) == (entry["access_logs"], {"team": "shop", **MARK})
+    assert merged.keys() == {"Kind", "Name", "access_logs", "meta"}
+    assert settings.config_entries[0]["meta"] == {"team": "shop"}
+
+
+def test_the_file_has_one_line_for_each_entry() -> None:
+    entries = [{"Kind": "mesh", "Meta": {"note": "two\nlines"}}, {"Kind": "service-defaults", "Name": "api"}]
+    lines = [line.partition(" ") for line in entries_file(development(config_entries=entries)).splitlines()]
+    assert [(name, json.loads(body).get("Name")) for name, _, body in lines] == [
+        ("mesh/mesh", None),
+        ("service-defaults/api", "api"),
+    ]
+
+
+@pytest.mark.parametrize(
+    ("name", "remedy"),
+    [
+        ("consul", "remove it"),
+        ("default", "ServiceAccount"),
+        ("consul-login", "ServiceAccount"),
+        ("web-sidecar-proxy", "write web"),
+    ],
+)
+def test_a_service_that_cannot_exist_is_refused(name: str, remedy: str) -> None:
+    written = {"Kind": "service-intentions", "Name": "db", "sources": [{"name": name}]}
+    for changes, place in (
+        ({"intentions": {"db": ["*", name]}}, "intentions.db[1]"),
+        ({"intentions": {name: ["web"]}}, "intentions"),
+        ({"config_entries": [written]}, "configEntries[0].sources[0]"),
+    ):
+        (problem,) = problems(**changes)
+        assert problem.startswith(f"consul-cluster:{place}")
+        assert f'= "{name}" cannot be used' in problem
+        assert remedy in problem
+
+
+def test_a_setting_or_a_peer_can_give_a_reserved_name() -> None:
+    assert problems(intentions={"db": ["default"]}, service_tokens=["default/2"]) == []
+    written = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "default", "Peer": "west"}]}
+    assert problems(config_entries=[written]) == []
+
+
+def test_entries_that_would_not_fit_the_config_map_are_refused() -> None:
+    sources = [f"web-{number}" for number in range(100)]
+    with pytest.raises(pulumi.RunError, match="at most 256 KiB"):
+        declare(development(intentions={f"db-{number}": sources for number in range(100)}))
+
+
+def test_entries_change_only_the_acl_job() -> None:
+    before, after = declare(development()), declare(development(intentions={"db": ["web"]}, mesh_access_logs=True))
+    changed = {name for name, inputs in after.inputs.items() if before.inputs.get(name) != inputs}
+    assert changed - {"Job consul-acl"} == {"ConsulCluster consul", "ConfigMap consul-acl"}
