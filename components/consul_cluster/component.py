@@ -17,6 +17,7 @@ from consul_cluster.agents.stateful_sets import agent_specs, create_clients, cre
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
 from consul_cluster.applications.cluster_dns import create_cluster_dns
 from consul_cluster.applications.registration_objects import create_registration
+from consul_cluster.applications.unknown_services import unknown_service_warnings
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update, read_update
 from consul_cluster.checks import check_declaration
@@ -149,6 +150,7 @@ def _warnings(settings: Settings, update: Update, given: Mapping[int, GivenCa], 
             f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
             f"an alert about their age would fire. Set {hours + 1} or more"
         )
+    yield from unknown_service_warnings(settings)
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"
     if update.starts_over:

@@ -103,8 +103,12 @@ def read_update(name: str, settings: Settings) -> Update:
 
     Raises RunError if the namespace cannot change as the settings say.
     """
-    connected = not (pulumi.runtime.is_dry_run() and os.environ.get(_REFRESH) == "false")
-    return update_of(name, settings, read_state(), adopts=ADOPTS in os.environ, connected=connected)
+    return update_of(name, settings, read_state(), adopts=ADOPTS in os.environ, connected=is_connected())
+
+
+def is_connected() -> bool:
+    """Return whether the program may read from Kubernetes."""
+    return not (pulumi.runtime.is_dry_run() and os.environ.get(_REFRESH) == "false")
 
 
 def update_of(name: str, settings: Settings, state: State, *, adopts: bool = False, connected: bool = True) -> Update:
