@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
+from random import Random
 from typing import Any
 from uuid import uuid4
 
@@ -220,6 +221,41 @@ def test_subsets_are_replaced(agent: Agent) -> None:
         routers.add(entries["service-router/api"]["CreateIndex"])
         assert {*entries["service-resolver/api"]["Subsets"]} == {old, new}
     assert len(routers) == 1
+
+
+def valid_entries(random: Random) -> Iterator[Entry]:
+    """Yield entries of three services that route, split and fail over to each other."""
+    names, protocol = ["a", "b", "c"], random.choice(["http", "grpc", "tcp"])
+    if random.random() < 0.4:
+        yield {"Kind": "proxy-defaults", "Config": {"protocol": protocol}}
+    else:
+        yield from (defaults(name, protocol) for name in names)
+    subsets = {name: random.sample(["v1", "v2", "v3", "v4"], 2) for name in names if random.random() < 0.7}
+
+    def target(first: int) -> Entry:
+        name = random.choice(names[first:])
+        uses_subset = name in subsets and random.random() < 0.7
+        return {"Service": name} | ({"ServiceSubset": random.choice(subsets[name])} if uses_subset else {})
+
+    for index, name in enumerate(names):
+        if name in subsets:
+            failover = {"Failover": {"*": target(index + 1)}} if index < 2 and random.random() < 0.4 else {}
+            yield resolver(name, *subsets[name]) | failover
+        if protocol == "tcp":
+            continue
+        if (one := target(index)) != (other := target(index)) and random.random() < 0.6:
+            yield splitter(name, one, other)
+        if random.random() < 0.5:
+            yield {"Kind": "service-router", "Name": name, "Routes": [{"Destination": target(0)}]}
+        if random.random() < 0.4:
+            yield by_path(name)
+
+
+def test_any_valid_set_can_follow_any_other(agent: Agent) -> None:
+    random = Random(1)  # noqa: S311 - a seed for tests
+    for _ in range(12):
+        entries = [*valid_entries(random)]
+        assert len(agent.applied(*entries)) == len(entries)
 
 
 @pytest.mark.parametrize(

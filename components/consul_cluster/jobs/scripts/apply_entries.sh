@@ -53,7 +53,7 @@ read_declared() {
 }
 
 start_trial() {
-    env -i PATH="$PATH" consul agent -dev -node=trial -datacenter="$DATACENTER" -log-level=error \
+    env -i PATH="$PATH" consul agent -dev -node=trial -datacenter="$DATACENTER" -log-level=error -hcl='disable_update_check = true' \
         -hcl='addresses { http = "unix://trial.sock" } ports { dns = -1, grpc = -1, grpc_tls = -1, serf_wan = -1 }' >trial.log 2>&1 &
     trial=$!
     trap 'kill -9 "$trial" 2>/dev/null' EXIT
@@ -82,14 +82,21 @@ settle() {
     done
 }
 
-# Print an own entry that keeps others from changing one at a time: it joins services whose protocol changes, or its subsets are
-# all replaced.
-tie() {
-    protocols='s#.*discovery chain "([^"]*)" uses inconsistent protocols.*#service-router/\1 service-splitter/\1 service-resolver/\1#p'
-    subsets='s#^Cannot write (service-(router|splitter)/[^:]*): .* does not have a subset named.*#\1#p'
-    for entry in $(sed -n -E -e "$protocols" -e "$subsets" refusals); do
+# Print the entries that may keep others from changing one at a time: those that join services whose protocol changes, those whose
+# subsets are all replaced, and those that use the subsets of a resolver that must go.
+suspects() {
+    sed -n -E 's#.*chain "([^"]*)" uses inconsistent protocols.*#service-router/\1 service-splitter/\1 service-resolver/\1#p' refusals
+    sed -n -E 's#^Cannot write (service-(router|splitter)/[^:]*): .* does not have a subset named.*#\1#p' refusals
+    for service in $(sed -n -E 's#^Cannot [a-z]* service-resolver/.* service ("[^"]*") does not have a subset named.*#\1#p' refusals); do
+        grep -rlF "$service" declared | grep -E -o 'service-(router|splitter|resolver)/.*' | sort -r
+    done
+}
+
+# Print the first suspect that the stack declares, and that is not yet put off until $later.
+next_suspect() {
+    for entry in $(suspects); do
         case "$later " in *"/$entry "*) continue ;; esac
-        if grep -qxF "$entry" own && [ -e "declared/$entry" ]; then echo "$entry"; return; fi
+        if [ -e "declared/$entry" ]; then echo "$entry"; return; fi
     done
     return 1
 }
@@ -100,10 +107,9 @@ make_plan() {
     : >plan
     steps="$(sed 's|^|PUT:declared/|' names) $(cat names names own | sort | uniq -u | sed 's/^/DELETE:/')" later=''
     until settle $steps; do
-        tied=$(tie) || return
-        steps=$(printf '%s\n' $left | grep -vxF "PUT:declared/$tied")
-        later="$later PUT:declared/$tied"
-        settle "DELETE:$tied" || return
+        suspect=$(next_suspect) || return
+        steps="DELETE:$suspect $(printf '%s\n' $left | grep -vxF "PUT:declared/$suspect")"
+        later="$later PUT:declared/$suspect"
     done
     settle $later
 }
