@@ -16,6 +16,7 @@ from consul_cluster.agents.agent_files import (
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
 from consul_cluster.applications.cluster_dns import create_cluster_dns
+from consul_cluster.applications.official_chart import create_chart_secret
 from consul_cluster.applications.registration_objects import create_registration
 from consul_cluster.applications.unknown_services import unknown_service_warnings
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
@@ -132,6 +133,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         # Edge: how monitoring, users and applications reach the agents. Nobody gets a token before it exists.
         issued = known_after(acl_jobs, acl.current_secret_ids()) if acl else None
         create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, guarded)
+        create_chart_secret(cluster, authority, issued, guarded)
         create_ui_ingress(cluster, authority, servers, guarded)
         create_registration(cluster, authority, services, guarded, steps.next(healthy))
         create_cluster_dns(cluster, services, steps.next(healthy))

@@ -85,6 +85,7 @@ class Token:
 MANAGEMENT = "management"
 DNS = "dns"
 METRICS = "metrics"
+CHART = "chart"
 
 
 def all_tokens(naming: Naming, settings: Settings) -> dict[str, Token]:
@@ -114,6 +115,9 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # https://developer.hashicorp.com/consul/api-docs/snapshot#generate-snapshot
         yield Token(SNAPSHOT, agents, 'acl = "write"\n')
     yield Token(METRICS, settings.metrics_keys, f"agent_prefix {_READ}")
+    if settings.chart_namespace:
+        # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
+        yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {_READ}')
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

@@ -19,6 +19,7 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import (
     CLIENT_TLS_PORTS,
     DNS_PORT,
+    GRPC_TLS_PORT,
     HTTPS_PORT,
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
@@ -118,7 +119,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
         yield [*_namespaces([settings.monitoring_namespace]), *nodes], servers + clients, _tcp(HTTPS_PORT)
     if settings.ingress_enabled:
         yield [*_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, _tcp(HTTPS_PORT)
-    if settings.has_logins:
+    if settings.has_logins or settings.chart_namespace:
         # The API server is no pod, and its address depends on the platform.
         yield servers, _ANYBODY, _KUBERNETES_API
     if settings.ui_metrics_url:
@@ -132,6 +133,8 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     if settings.cluster_dns != "none":
         # A node's DNS cache calls from the host network.
         yield [*_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
+    # The official chart's controllers and gateways use no client.
+    yield _namespaces([settings.chart_namespace]), servers, _tcp(HTTPS_PORT, GRPC_TLS_PORT)
 
 
 def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicySpecArgsDict]:

@@ -14,7 +14,7 @@ from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.validation_errors import as_path
-from consul_cluster.settings.value_types import Label, Word, at_most, distinct, matching, only
+from consul_cluster.settings.value_types import Label, OptionalLabel, Word, at_most, distinct, matching, only
 from consul_cluster.settings.written_forms import UUID
 
 
@@ -107,6 +107,15 @@ class AccessSettings(Topic):
             change=Change("in place, for pods that are created afterwards; `false` revokes the tokens that pods have"),
         ),
     ] = False
+    chart_namespace: Annotated[
+        OptionalLabel,
+        Setting(
+            purpose="The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and "
+            "it gets a Secret with the CA certificate and a token that may change ACLs",
+            allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
+            change=Change("in place, restarts no pod; removing it revokes the token and keeps the namespace"),
+        ),
+    ] = ""
 
     @property
     def login_namespaces(self) -> tuple[str, ...]:
@@ -138,7 +147,7 @@ class AccessSettings(Topic):
             yield Conflict(["register_pods"], "add the namespaces of the pods to clientNamespaces")
         if self.production and not self.acl_enabled:
             yield Conflict(["acl_enabled"])
-        for name in ("service_tokens", "service_logins", "access_tokens"):
+        for name in ("service_tokens", "service_logins", "access_tokens", "chart_namespace"):
             if getattr(self, name) and not self.acl_enabled:
                 yield Conflict([name], "aclEnabled is false, so Consul has no tokens: remove one of the settings")
         if self.acl_enabled:

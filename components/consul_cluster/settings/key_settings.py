@@ -120,7 +120,7 @@ class KeySettings(Topic):
     agent_keys: Annotated[Generations, token_generations("the tokens of agents, DNS and the health check")] = (1,)
     metrics_keys: Annotated[Generations, token_generations("the metrics token")] = (1,)
     service_keys: Annotated[
-        Generations, token_generations("the tokens of serviceTokens, accessTokens and outsideAgents")
+        Generations, token_generations("the tokens of serviceTokens, accessTokens, outsideAgents and chartNamespace")
     ] = (1,)
 
     @property

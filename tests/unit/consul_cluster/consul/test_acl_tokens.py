@@ -18,7 +18,7 @@ OUTSIDE: dict[str, Any] = {
     "server_addresses": ("10.0.0.1", "10.0.0.2", "10.0.0.3"),
     "outside_agents": {"vm-1": "10.1.0.1"},
 }
-SETTINGS = production(service_tokens=("web", "api"), **OUTSIDE, **SNAPSHOTS)
+SETTINGS = production(service_tokens=("web", "api"), chart_namespace="gateways", **OUTSIDE, **SNAPSHOTS)
 TOKENS = all_tokens(NAMING, SETTINGS)
 SEEDS = {1: "seed", 2: "other"}
 
@@ -58,6 +58,7 @@ def test_the_default_is_deny_and_only_servers_hold_operator_tokens() -> None:
         ("health", ["node_prefix", "operator", "keyring"]),
         ("snapshot", ["acl"]),
         ("metrics", []),
+        ("chart", ["acl"]),
         ("outside-vm-1", ["node"]),
     ],
 )

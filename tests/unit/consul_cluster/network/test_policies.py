@@ -110,6 +110,10 @@ CHANGES: dict[str, tuple[dict[str, Any], set[str]]] = {
         OUTSIDE,
         {"10.1.0.5/32 -> agents 8301", "agents -> 10.1.0.5/32 8301", "10.1.0.5/32 -> servers 8300"},
     ),
+    "the official chart": (
+        {"chart_namespace": "gateways"},
+        {"gateways -> servers 8501,8503", *(f"servers -> {peer} 16443,443,6443,8443" for peer in ANYWHERE[:2])},
+    ),
     "Prometheus": (MONITORING, {"monitoring -> servers 8501", "monitoring -> clients 8501"}),
     "nodes without an Ingress or Prometheus": (NODES, set()),
     "Prometheus in the host network": (

@@ -25,6 +25,8 @@ SHOP = {"clientNamespaces": '["shop"]'}
         pytest.param(SHOP, "serviceLogins", '["other/web"]', id="a login from a namespace that cannot call Consul"),
         pytest.param(SHOP | {"aclEnabled": "false"}, "serviceLogins", '["shop/web"]', id="a login without ACLs"),
         pytest.param({"aclEnabled": "false"}, "serviceTokens", '["web"]', id="a service's token without ACLs"),
+        pytest.param({}, "chartNamespace", '"Gateways"', id="the chart's namespace in capitals"),
+        pytest.param({"aclEnabled": "false"}, "chartNamespace", '"gateways"', id="the chart without ACLs"),
     ],
 )
 def test_an_invalid_setting_is_one_error(others: dict[str, str], key: str, value: str) -> None:
