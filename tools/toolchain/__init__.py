@@ -11,10 +11,11 @@ from tools.toolchain import environment, parts
 from tools.toolchain.environment import cluster_parts, engine_parts, users_kubectl, users_pulumi
 from tools.toolchain.errors import NotBuiltError, ToolchainError
 from tools.toolchain.part_kinds import Part
-from tools.toolchain.parts import CONSUL_IMAGE
+from tools.toolchain.parts import CONSUL_IMAGE, ENVOY_IMAGE
 
 __all__ = [
     "CONSUL_IMAGE",
+    "ENVOY_IMAGE",
     "NotBuiltError",
     "ToolchainError",
     "binary",
@@ -22,6 +23,7 @@ __all__ = [
     "cni_plugin_dir",
     "consul_image",
     "engine_parts",
+    "envoy_image",
     "kubernetes_schemas",
     "part_folder",
     "pulumi_environment",
@@ -53,6 +55,11 @@ def cni_plugin_dir() -> Path:
 def consul_image(part: str = "consul-image") -> Path:
     """Return the archive of Consul's image, for `ctr images import`: CONSUL_IMAGE, or that of another part."""
     return _folder(parts.named(part)) / "consul.tar"
+
+
+def envoy_image() -> Path:
+    """Return the archive of ENVOY_IMAGE, for `ctr images import`."""
+    return _folder(parts.named("envoy-image")) / "envoy.tar"
 
 
 def kubernetes_schemas(part: str = "kubernetes-schemas") -> Path:

@@ -19,6 +19,7 @@ from tools.toolchain import (
     conda_install,
     consul_archive,
     debian,
+    envoy_archive,
     go_build,
     golang,
     json_schemas,
@@ -33,6 +34,7 @@ from tools.toolchain.part_kinds import (
     CondaPart,
     ConsulImagePart,
     DebianPart,
+    EnvoyImagePart,
     GoPart,
     MavenPart,
     Part,
@@ -181,6 +183,8 @@ async def _make(part: Part, task: Task) -> None:
                 await debian.make(part, to, task, log)
             case ConsulImagePart():
                 await asyncio.to_thread(consul_archive.make, part, to, task)
+            case EnvoyImagePart():
+                await asyncio.to_thread(envoy_archive.make, part, to, task)
             case SchemasPart():
                 await json_schemas.make(part, to, task, log)
             case PythonPart():

@@ -120,6 +120,12 @@ def consul_image() -> None:
 
 
 @app.command()
+def envoy_image() -> None:
+    """Print the path of the archive of Envoy's container image."""
+    print(toolchain.envoy_image())
+
+
+@app.command()
 def env() -> None:
     """Print `export` lines for a shell: eval "$(toolchain env)"."""
     for name, value in toolchain.pulumi_environment().items():
