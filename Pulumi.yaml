@@ -131,7 +131,7 @@ config:
     default:
     - 1
   serviceKeys:
-    description: The generations of the tokens of serviceTokens, accessTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens of serviceTokens, accessTokens, outsideAgents and chartNamespace, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
   snapshotSchedule:
@@ -184,6 +184,35 @@ config:
     default: {}
   registerPods:
     description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
+    default: false
+  chartNamespace:
+    type: string
+    description: The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
+    default: ''
+  meshNamespaces:
+    description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each gets a NetworkPolicy that closes such pods except for their Envoy
+    default: []
+  envoyImage:
+    type: string
+    description: The image of the Envoy in the pods of the mesh
+    default: envoyproxy/envoy:v1.35.9
+  envoyResources:
+    description: Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker thread for each core of the limit, or two without one
+    default:
+      requests:
+        cpu: 50m
+        memory: 48Mi
+      limits:
+        cpu: '1'
+        memory: 256Mi
+  intentions:
+    description: Which services may call a service through the mesh. All other calls are denied
+    default: {}
+  configEntries:
+    description: Consul's config entries, such as service defaults, resolvers, splitters and routers
+    default: []
+  meshAccessLogs:
+    description: Whether the mesh's proxies log each connection or request
     default: false
   clusterDns:
     type: string

@@ -4,12 +4,13 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from consul_cluster.applications.envoy import mesh_sidecar
     from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
     from consul_cluster.component import ConsulCluster
     from consul_cluster.outputs import Outputs
     from consul_cluster.settings import Settings, SettingsError
 
-__all__ = ["ConsulCluster", "Outputs", "Settings", "SettingsError", "Sidecar", "registration_sidecar"]
+__all__ = ["ConsulCluster", "Outputs", "Settings", "SettingsError", "Sidecar", "mesh_sidecar", "registration_sidecar"]
 
 _MODULES = {
     "ConsulCluster": "component",
@@ -17,6 +18,7 @@ _MODULES = {
     "Settings": "settings",
     "SettingsError": "settings",
     "Sidecar": "applications.sidecar",
+    "mesh_sidecar": "applications.envoy",
     "registration_sidecar": "applications.sidecar",
 }
 

@@ -16,9 +16,10 @@ from consul_cluster.agents.agent_files import (
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
 from consul_cluster.applications.cluster_dns import create_cluster_dns
+from consul_cluster.applications.intention_warnings import unknown_service_warnings
+from consul_cluster.applications.mesh_objects import create_mesh
 from consul_cluster.applications.official_chart import create_chart_secret
 from consul_cluster.applications.registration_objects import create_registration
-from consul_cluster.applications.unknown_services import unknown_service_warnings
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update, read_update
 from consul_cluster.checks import check_declaration
@@ -135,7 +136,9 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, guarded)
         create_chart_secret(cluster, authority, issued, guarded)
         create_ui_ingress(cluster, authority, servers, guarded)
-        create_registration(cluster, authority, services, guarded, steps.next(healthy))
+        # No pod joins the mesh before its ports are closed.
+        closed = create_mesh(cluster, guarded)
+        create_registration(cluster, authority, services, guarded, steps.next(healthy, *closed))
         create_cluster_dns(cluster, services, steps.next(healthy))
 
         parts = Parts(cluster, keys, authority, certificates, files, services, issued)

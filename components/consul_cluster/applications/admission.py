@@ -9,7 +9,14 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.applications.annotation_rules import CHANGES_PODS, PORT, VARIABLES, Validation
+from consul_cluster.applications.annotation_rules import (
+    CHANGES_PODS,
+    PORT,
+    VARIABLES,
+    Validation,
+    is_in,
+    joins_mesh,
+)
 from consul_cluster.applications.sidecar import DRAIN_SECONDS, Sidecar
 
 
@@ -23,24 +30,50 @@ _WORKLOADS = [
     _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
 ]
 
-# If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
-_SHARE_RESOURCES = (
-    "has(object.spec.resources) ? [JSONPatch{op: 'remove', "
-    "path: '/spec/initContainers/' + string(size(object.spec.?initContainers.orValue([]))) + '/resources'}] : []"
-)
+_JOINS_MESH = joins_mesh("object.metadata.?annotations.orValue({})")
 
 
-def mutating_spec(namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
-    """Return the spec of the policy that adds the sidecar. It parses no value, because it runs before the checks."""
+def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
+    """Return the spec of the policy that adds the sidecar after a pod's init containers, unless it joins the mesh."""
+    annotated = f"object.metadata.?annotations[?'{PORT}'].hasValue()"
+    wanted = f"{annotated} && !({_JOINS_MESH} && {is_in(mesh_namespaces)})"
+    return _mutating_spec(namespaces, wanted, sidecar, "size(object.spec.?initContainers.orValue([]))")
+
+
+def mesh_spec(namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str]) -> dict[str, Any]:
+    """Return the spec of the policy that adds the mesh's sidecars before a pod's init containers, which may use them.
+
+    A pod gets the `annotations` unless it has one of them.
+    """
+    labelled = f"{_create('metadata', 'labels', '{}')} + {_set('labels', sidecar.labels)}"
+    own = f"{json.dumps([*annotations])}.exists(key, key in object.metadata.annotations)"
+    annotated = [f"{own} ? [] : {_set('annotations', annotations)}"] if annotations else []
+    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated)
+
+
+def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, first: str, *more: str) -> dict[str, Any]:
+    """Return the spec of a policy that adds containers from the index `first` on.
+
+    It parses no value, because it runs before the checks.
+    """
     names = [container["name"] for container in sidecar.init_containers]
     conditions = {
-        "annotated": f"object.metadata.?annotations[?'{PORT}'].hasValue()",
+        "annotated": wanted,
         "without-sidecar": f"!object.spec.?initContainers.orValue([]).exists(each, each.name in {names})",
     }
+    paths = [f"'/spec/initContainers/' + string({first} + {index})" for index in range(len(names))]
+    containers = (
+        _add(path, _literal(each)) for path, each in zip(paths, manifest(sidecar.init_containers), strict=True)
+    )
+    volumes = (_add("'/spec/volumes/-'", _literal(each)) for each in manifest(sidecar.volumes))
+    removals = (f"JSONPatch{{op: 'remove', path: {path} + '/resources'}}" for path in paths)
     patches = [
-        *(_append(field, items) for field, items in pod_additions(sidecar).items()),
+        f"{_create('spec', 'initContainers', '[]')} + {_list(containers)}",
+        f"{_create('spec', 'volumes', '[]')} + {_list(volumes)}",
         _delay_stop(manifest(sidecar.lifecycle)),
-        _SHARE_RESOURCES,
+        # If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
+        f"has(object.spec.resources) ? {_list(removals)} : []",
+        *more,
     ]
     return {
         **_matching(namespaces, [_PODS], conditions),
@@ -61,9 +94,11 @@ def validating_spec(namespaces: Sequence[str], validations: Iterable[Validation]
     }
 
 
-def pod_additions(sidecar: Sidecar) -> dict[str, list[Any]]:
-    """Return the sidecar as fields of a pod's spec, in the form of Kubernetes' API."""
-    return {"initContainers": manifest(sidecar.init_containers), "volumes": manifest(sidecar.volumes)}
+def workload_patch(sidecar: Sidecar) -> str:
+    """Return the sidecar as the patch of a workload, in JSON."""
+    spec = {"initContainers": manifest(sidecar.init_containers), "volumes": manifest(sidecar.volumes)}
+    metadata = {"metadata": {"labels": sidecar.labels}} if sidecar.labels else {}
+    return json.dumps({"spec": {"template": {**metadata, "spec": spec}}})
 
 
 def manifest(value: Any) -> Any:
@@ -87,11 +122,19 @@ def _named(expressions: dict[str, str]) -> list[dict[str, str]]:
     return [{"name": name, "expression": expression} for name, expression in expressions.items()]
 
 
-def _append(field: str, items: Sequence[Any]) -> str:
-    """Return the expression for the patches that append to a list in the pod's spec, which may be missing."""
-    created = _add(_literal(f"/spec/{field}"), "[]")
-    added = ", ".join(_add(_literal(f"/spec/{field}/-"), _literal(item)) for item in items)
-    return f"(has(object.spec.{field}) ? [] : [{created}]) + [{added}]"
+def _create(parent: str, field: str, empty: str) -> str:
+    """Return the expression for the patches that create a list or a map of the pod, if it is missing."""
+    return f"(has(object.{parent}.{field}) ? [] : [{_add(_literal(f'/{parent}/{field}'), empty)}])"
+
+
+def _set(field: str, values: dict[str, str]) -> str:
+    """Return the expression for the patches that set labels or annotations."""
+    paths = {f"/metadata/{field}/{key.replace('/', '~1')}": value for key, value in values.items()}
+    return _list(_add(_literal(path), _literal(value)) for path, value in paths.items())
+
+
+def _list(items: Iterable[str]) -> str:
+    return f"[{', '.join(items)}]"
 
 
 def _delay_stop(lifecycle: dict[str, Any]) -> str:
@@ -113,5 +156,5 @@ def _literal(value: Any) -> str:
         pairs = (f"{_literal(key)}: dyn({_literal(item)})" for key, item in cast("dict[str, Any]", value).items())
         return f"{{{', '.join(pairs)}}}"
     if isinstance(value, list):
-        return f"[{', '.join(map(_literal, cast('list[Any]', value)))}]"
+        return _list(map(_literal, cast("list[Any]", value)))
     return json.dumps(value)

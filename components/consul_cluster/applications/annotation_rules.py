@@ -1,19 +1,25 @@
 """The annotations with which a pod describes its service, and their rules as CEL expressions. Pure.
 
-https://kubernetes.io/docs/reference/using-api/cel/. scripts/definition.awk reads the values that these rules accept.
+https://kubernetes.io/docs/reference/using-api/cel/. scripts/annotations.awk reads the values that these rules accept.
 They use only functions of Kubernetes 1.30: an error in them would hide the message that a later version is needed.
 """
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 PREFIX = f"{PROJECT}/"
-ANNOTATIONS = ("port", "check", "tags", "meta")
+ANNOTATIONS = ("port", "check", "tags", "meta", "mesh")
 PORT = f"{PREFIX}port"
+MESH = f"{PREFIX}mesh"
+
+MESH_PORT = 20000
+"""The port at which Envoy takes the calls of other Envoys."""
+STATUS_PORT = 20001
+"""The port at which Envoy serves its metrics and the application's health."""
 
 _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 # Control characters and spaces, except tabs, line breaks and the ordinary space.
@@ -30,7 +36,22 @@ _MOST_PAIRS = 62
 
 # The rules apply to a pod, and to the pod template of a workload, so that its author sees the message.
 _POD = "object.spec.?jobTemplate.spec.template.orValue(object.spec.?template.orValue(object))"
-_REGISTERS = f"'{PORT}' in variables.annotations"
+_HAS_PORT = f"'{PORT}' in variables.annotations"
+_REGISTERS = f"{_HAS_PORT} || variables.meshed"
+
+# Each upstream is compared with each other, and Kubernetes limits the cost of an expression.
+_MOST_UPSTREAMS = 50
+
+
+def joins_mesh(annotations: str) -> str:
+    """Return the expression for whether the map of a pod's annotations asks for the mesh."""
+    return f"string({annotations}[?'{MESH}'].orValue('false')).trim().lowerAscii() != 'false'"
+
+
+def is_in(namespaces: Sequence[str]) -> str:
+    """Return the expression for whether the object is in one of the namespaces."""
+    return f"request.namespace in {json.dumps([*namespaces])}"
+
 
 CHANGES_PODS = f"oldObject == null || {_POD} != {_POD.replace('object', 'oldObject')}"
 """Whether a request creates an object or changes its pod template. Nothing else may be refused, such as scaling."""
@@ -39,13 +60,14 @@ VARIABLES = {
     "pod": _POD,
     "annotations": "variables.pod.?metadata.annotations.orValue({})",
     "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
+    "meshed": joins_mesh("variables.annotations"),
     **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
 }
 
 Validation = dict[str, str]
 
 
-def errors(naming: Naming) -> Iterator[Validation]:
+def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validation]:
     """Yield the validations without which a pod could not register."""
     for name in ANNOTATIONS:
         yield _annotation(
@@ -54,12 +76,13 @@ def errors(naming: Naming) -> Iterator[Validation]:
             f"at most {_MOST_CHARACTERS} characters, and no invisible ones, such as a no-break space",
         )
     ports, pairs = _items("port"), _items("meta")
+    single = _matches("variables.port.trim()", _NUMBER)
     named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')})"
     same = "[0, 1].exists(side, item.split('=')[side].trim() == other.split('=')[side].trim())"
     distinct = f"{ports}.all(item, {ports}.exists_one(other, {same}))"
     yield _annotation(
         "port",
-        f"{_matches('variables.port.trim()', _NUMBER)} || size({ports}) > 0 && {named} && {distinct}",
+        f"!({_HAS_PORT}) || {single} || size({ports}) > 0 && {named} && {distinct}",
         "a number from 1 to 65535, or different ports with lower-case names, such as http=8080, metrics=9090",
     )
     yield _annotation(
@@ -85,9 +108,48 @@ def errors(naming: Naming) -> Iterator[Validation]:
     unusable = _matches("variables.account", f"default|{naming.reserved_services}")
     yield _validation(
         f"!({_REGISTERS}) || {_matches('variables.account', LABEL)} && !{unusable}",
-        f"'serviceAccountName = ' + variables.account + ' cannot be used with the annotation {PORT}: it is the name of "
+        f"'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of "
         f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT}, "
         f"{naming.login} or NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
+    )
+    yield from _mesh_errors(naming, mesh_namespaces)
+
+
+def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validation]:
+    """Yield the validations without which a pod could not join the mesh, or would only seem to."""
+    yield _validation(
+        f"!variables.meshed || {is_in(namespaces)}",
+        f"'annotation {MESH} cannot be used in the namespace ' + request.namespace + ': add it to the setting "
+        f"meshNamespaces of the Consul cluster in the namespace {naming.namespace}'",
+    )
+    yield _validation(
+        "!variables.meshed || !variables.pod.spec.?hostNetwork.orValue(false)",
+        f"'hostNetwork = true cannot be used with the annotation {MESH}: the whole node could use its upstreams'",
+    )
+    envoys = f"{MESH_PORT}|{STATUS_PORT}"
+    yield _annotation(
+        "port",
+        f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
+        f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
+    )
+    upstreams, port = _items("mesh"), "item.split(':')[1].trim()"
+    counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
+    formed = f"{_matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
+    free = f"!{_matches(port, envoys)} && {port} != variables.port.trim()"
+    same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
+    yield _annotation(
+        "mesh",
+        f"!variables.meshed || variables.mesh.trim().lowerAscii() == 'true' || {counted} "
+        f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
+        f"true, false, or at most {_MOST_UPSTREAMS} different services that the pod calls, each with its own port at "
+        f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
+        f"or that of {PORT}",
+    )
+    # The policy that adds Envoy fails open, and the pod's ports would be open too.
+    yield _validation(
+        f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
+        f"'the pod has the annotation {MESH}, but has no Envoy: try again when pulumi up has ended. If you "
+        "add sidecars yourself, use those of mesh_sidecar, with its labels'",
     )
 
 
@@ -99,10 +161,14 @@ def warnings() -> Iterator[Validation]:
         f"size({unknown}) == 0",
         f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'",
     )
+    own = "object.metadata.?annotations.orValue({})"
     yield _validation(
-        f"{_REGISTERS} || !{known}.exists(key, key in variables.annotations || "
-        "key in object.metadata.?annotations.orValue({}))",
+        f"{_REGISTERS} || !{known}.exists(key, key != '{MESH}' && (key in variables.annotations || key in {own}))",
         f"'no pod is registered with Consul: the pod, or the pod template, needs the annotation {PORT}'",
+    )
+    yield _validation(
+        f"variables.meshed || !({joins_mesh(own)})",
+        f"'no pod is in the mesh: the pod template needs the annotation {MESH}'",
     )
 
 

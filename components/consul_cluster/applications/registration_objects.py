@@ -1,15 +1,16 @@
 """The objects with which the pods of other projects register: a ConfigMap for sidecars, and admission policies."""
 
 import asyncio
-import json
 from typing import Any
 
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap
 
-from consul_cluster.applications.admission import mutating_spec, pod_additions, validating_spec
+from consul_cluster.applications.admission import mesh_spec, registering_spec, validating_spec, workload_patch
 from consul_cluster.applications.annotation_rules import errors, warnings
-from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
+from consul_cluster.applications.envoy import mesh_sidecar
+from consul_cluster.applications.mesh_objects import scrape_annotations
+from consul_cluster.applications.sidecar import registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.identity import PROJECT
@@ -45,16 +46,28 @@ def create_registration(
     sidecar = registration_sidecar(
         namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
     )
-    _create_config(cluster, authority, services, sidecar, opts)
+    meshed = mesh_sidecar(
+        namespace=naming.namespace,
+        image=settings.image,
+        name=naming.name,
+        openshift=settings.openshift,
+        envoy_image=settings.envoy_image,
+        envoy_resources=settings.envoy_resources,
+    )
+    in_mesh = settings.mesh_namespaces
+    patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if in_mesh else {})
+    _create_config(cluster, authority, services, patches, opts)
     role = _create_role(cluster, opts)
     if not settings.register_pods:
         return
     namespaces = settings.client_namespaces
-    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming)), "Deny", opts)
+    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming, in_mesh)), "Deny", opts)
     _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)
-    mutating = _create_policy(cluster, "sidecar", mutating_spec(namespaces, sidecar), None, last)
+    mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
+    if in_mesh:
+        _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, scrape_annotations(settings)), None, last)
     if pulumi.runtime.is_dry_run():
         pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
 
@@ -80,14 +93,14 @@ def _check_api(policy: Any, *others: Any) -> None:
 
 
 def _create_config(
-    cluster: Cluster, authority: Authority, services: Services, sidecar: Sidecar, opts: pulumi.ResourceOptions
+    cluster: Cluster, authority: Authority, services: Services, patches: dict[str, str], opts: pulumi.ResourceOptions
 ) -> None:
-    """Create the ConfigMap with what may change while a sidecar runs, and with the sidecar as a workload's patch."""
+    """Create the ConfigMap with what may change while a sidecar runs, and with the sidecars as patches of workloads."""
     addresses = [service.spec.cluster_ip for service in services.by_client.values() or [services.client_api]]
     data = {
         CA_CERTIFICATE: authority.chains,
         "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
-        "patch": json.dumps({"spec": {"template": {"spec": pod_additions(sidecar)}}}),
+        **patches,
     }
     name = cluster.naming.registration
     ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)

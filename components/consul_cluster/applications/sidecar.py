@@ -1,7 +1,7 @@
 """The sidecar that registers a pod with Consul. How it works: README.md beside this file."""
 
 import hashlib
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from pulumi_kubernetes.core.v1 import (
@@ -47,6 +47,8 @@ class Sidecar:
     volumes: list[VolumeArgsDict]
     lifecycle: LifecycleArgsDict
     """For the application's containers: it delays their stop until the instance is deregistered."""
+    labels: dict[str, str] = field(default_factory=dict[str, str])
+    """For the pod."""
 
 
 def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, openshift: bool = False) -> Sidecar:
@@ -70,7 +72,7 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
         "name": own,
         "image": image,
         "restart_policy": "Always",
-        "command": ["sh", "-c", read_script(SCRIPTS / "register.sh"), own, read_script(SCRIPTS / "definition.awk")],
+        "command": ["sh", "-c", read_script(SCRIPTS / "register.sh"), own, awk_program("definition.awk")],
         "working_dir": _RUN_DIR,
         "env": [
             *variables(environment),
@@ -98,6 +100,11 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
         {"name": f"{own}-identity", "projected": {"sources": identity}},
     ]
     return Sidecar([container], volumes, {"pre_stop": {"sleep": {"seconds": DRAIN_SECONDS}}})
+
+
+def awk_program(name: str) -> str:
+    """Return one of the sidecar's awk programs, with the functions that read annotations."""
+    return read_script(SCRIPTS / "annotations.awk", SCRIPTS / name)
 
 
 def _container_name(naming: Naming) -> str:

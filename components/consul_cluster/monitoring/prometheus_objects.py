@@ -20,7 +20,7 @@ from consul_cluster.naming import Naming
 from consul_cluster.trust.authority import Authority
 
 # https://prometheus-operator.dev/docs/api-reference/api/
-_OPERATOR_API = "monitoring.coreos.com/v1"
+OPERATOR_API = "monitoring.coreos.com/v1"
 
 # The key of the metrics token in the Secret.
 _TOKEN = "metrics-token"  # noqa: S105 - a file's name
@@ -94,7 +94,7 @@ def _create_custom_resource(
     spec: pulumi.Input[Mapping[str, Any]],
     opts: pulumi.ResourceOptions,
 ) -> None:
-    CustomResource(name, api_version=_OPERATOR_API, kind=kind, metadata=metadata, spec=spec, opts=opts)
+    CustomResource(name, api_version=OPERATOR_API, kind=kind, metadata=metadata, spec=spec, opts=opts)
 
 
 def _create_config_map(

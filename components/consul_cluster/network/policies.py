@@ -35,7 +35,8 @@ Connection = tuple[Peers, Peers, Ports]
 """The callers, their targets, and the ports of the targets. Without ports, the callers may use all ports."""
 
 
-def _tcp(*ports: int) -> Ports:
+def tcp(*ports: int) -> Ports:
+    """Return TCP ports."""
     return [{"port": port, "protocol": "TCP"} for port in ports]
 
 
@@ -47,21 +48,22 @@ def _pods(labels: dict[str, str]) -> Peers:
     return [{"pod_selector": {"match_labels": labels}}]
 
 
-def _namespaces(names: Iterable[str]) -> Peers:
+def in_namespaces(names: Iterable[str]) -> Peers:
     """Return peers for namespaces, selected by the label that Kubernetes sets on each; skip empty names."""
     return [{"namespace_selector": {"match_labels": {"kubernetes.io/metadata.name": name}}} for name in names if name]
 
 
-def _addresses(addresses: Iterable[str]) -> Peers:
+def in_addresses(addresses: Iterable[str]) -> Peers:
+    """Return peers for IP addresses or networks."""
     return [{"ip_block": {"cidr": str(ip_network(address))}} for address in addresses]
 
 
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
 # (https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/).
-_KUBERNETES_DNS = [*_namespaces([DNS_NAMESPACE]), *_addresses(["169.254.20.10"])]
+_KUBERNETES_DNS = [*in_namespaces([DNS_NAMESPACE]), *in_addresses(["169.254.20.10"])]
 
 # The ports of Kubernetes' API: that of its Service, and those of API servers, also of minikube and MicroK8s.
-_KUBERNETES_API = _tcp(443, 6443, 8443, 16443)
+_KUBERNETES_API = tcp(443, 6443, 8443, 16443)
 
 _ANYBODY: Peers = [{"ip_block": {"cidr": "0.0.0.0/0"}}, {"ip_block": {"cidr": "::/0"}}]
 
@@ -92,49 +94,49 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # The settings decide whether these Jobs exist.
     acl, snapshot, snapshot_test = (jobs.get(job, []) for job in (naming.acl, naming.snapshot, naming.snapshot_test))
     every_pod = [*agents, *chain.from_iterable(jobs.values())]
-    members = [*agents, *_addresses(settings.outside_agents.values())]
-    other_projects, nodes = _namespaces(settings.client_namespaces), _addresses(settings.node_addresses)
+    members = [*agents, *in_addresses(settings.outside_agents.values())]
+    other_projects, nodes = in_namespaces(settings.client_namespaces), in_addresses(settings.node_addresses)
 
     yield members, members, _tcp_and_udp(SERF_LAN_PORT)
-    yield members, servers, _tcp(SERVER_RPC_PORT)
+    yield members, servers, tcp(SERVER_RPC_PORT)
     # Before they start, a client and a server without data ask the servers for a leader.
-    yield agents + preflight + acl + snapshot, servers, _tcp(HTTPS_PORT)
+    yield agents + preflight + acl + snapshot, servers, tcp(HTTPS_PORT)
     # The health check checks the certificate at every port.
-    yield health, servers, _tcp(*SERVER_TLS_PORTS)
-    yield health, clients, _tcp(*CLIENT_TLS_PORTS)
-    yield every_pod, [*_KUBERNETES_DNS, *_addresses(settings.dns_addresses)], _tcp_and_udp(53)
+    yield health, servers, tcp(*SERVER_TLS_PORTS)
+    yield health, clients, tcp(*CLIENT_TLS_PORTS)
+    yield every_pod, [*_KUBERNETES_DNS, *in_addresses(settings.dns_addresses)], _tcp_and_udp(53)
 
     # https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
-    openshift_dns = _namespaces(["openshift-dns"] if settings.openshift else [])
+    openshift_dns = in_namespaces(["openshift-dns"] if settings.openshift else [])
     yield every_pod, openshift_dns, _tcp_and_udp(5353)
-    yield agents, _addresses(settings.recursors), _tcp_and_udp(53)
+    yield agents, in_addresses(settings.recursors), _tcp_and_udp(53)
 
     # Other projects call the clients, because the servers' HTTPS port also serves the UI.
-    yield other_projects, clients, _tcp(*CLIENT_TLS_PORTS)
+    yield other_projects, clients, tcp(*CLIENT_TLS_PORTS)
     yield other_projects, agents, _tcp_and_udp(DNS_PORT)
     # Clients run the health checks of the services that are registered with them, on any port.
     yield clients, other_projects, []
 
     if settings.monitoring_namespace:
-        yield [*_namespaces([settings.monitoring_namespace]), *nodes], servers + clients, _tcp(HTTPS_PORT)
+        yield [*in_namespaces([settings.monitoring_namespace]), *nodes], servers + clients, tcp(HTTPS_PORT)
     if settings.ingress_enabled:
-        yield [*_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, _tcp(HTTPS_PORT)
+        yield [*in_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, tcp(HTTPS_PORT)
     if settings.has_logins or settings.chart_namespace:
         # The API server is no pod, and its address depends on the platform.
         yield servers, _ANYBODY, _KUBERNETES_API
     if settings.ui_metrics_url:
-        yield servers, _ANYWHERE, _tcp(port_of(settings.ui_metrics_url))
+        yield servers, _ANYWHERE, tcp(port_of(settings.ui_metrics_url))
     for sink in settings.metrics_sinks.model_dump(exclude_none=True).values():
         if not sink.startswith(("127.", "localhost:")):
             yield agents, _ANYWHERE, _tcp_and_udp(port_of(sink))
     if settings.snapshot_port:
-        yield snapshot + snapshot_test, _ANYWHERE, _tcp(settings.snapshot_port)
-    yield clients, _addresses(settings.check_addresses), []
+        yield snapshot + snapshot_test, _ANYWHERE, tcp(settings.snapshot_port)
+    yield clients, in_addresses(settings.check_addresses), []
     if settings.cluster_dns != "none":
         # A node's DNS cache calls from the host network.
-        yield [*_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
+        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
     # The official chart's controllers and gateways use no client.
-    yield _namespaces([settings.chart_namespace]), servers, _tcp(HTTPS_PORT, GRPC_TLS_PORT)
+    yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
 
 
 def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicySpecArgsDict]:

@@ -6,6 +6,7 @@ these fields (`make docs` writes the files).
 """
 
 from collections.abc import Iterable, Iterator
+from itertools import islice
 from typing import Self
 
 from pydantic import model_validator
@@ -20,6 +21,7 @@ from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
 from consul_cluster.settings.kubernetes_syntax import is_service_name
 from consul_cluster.settings.mesh_rule_settings import MeshRuleSettings
+from consul_cluster.settings.mesh_settings import MeshSettings
 from consul_cluster.settings.monitoring_settings import MonitoringSettings
 from consul_cluster.settings.network_settings import NetworkSettings, first_misfit
 from consul_cluster.settings.parsing import ParsedSettings
@@ -48,6 +50,7 @@ class Settings(
     IngressSettings,
     NetworkSettings,
     MeshRuleSettings,
+    MeshSettings,
     AccessSettings,
     SnapshotSettings,
     KeySettings,
@@ -97,6 +100,19 @@ class Settings(
                 agent, address = [*outside.items()][index - len(addresses)]
                 yield Conflict(["outside_agents"], reason, f".{agent}", address)
         yield from self._token_conflicts()
+        yield from islice(self._mesh_conflicts(), 1)
+
+    def _mesh_conflicts(self) -> Iterator[Conflict]:
+        for index, namespace in enumerate(self.mesh_namespaces):
+            if not self.acl_enabled:
+                yield Conflict(
+                    ["mesh_namespaces"], "without ACLs, any pod could be any service: set aclEnabled to true"
+                )
+            if namespace not in self.client_namespaces:
+                yield Conflict(["mesh_namespaces"], f"add {namespace} to clientNamespaces", f"[{index}]", namespace)
+            if not self.register_pods and not any(login.startswith(f"{namespace}/") for login in self.service_logins):
+                reason = "its pods cannot log in: set registerPods to true, or add them to serviceLogins"
+                yield Conflict(["mesh_namespaces"], reason, f"[{index}]", namespace)
 
     def _token_conflicts(self) -> Iterator[Conflict]:
         for name in ("intentions", "config_entries", "mesh_access_logs"):

@@ -1,40 +1,39 @@
 # Print the pod's service definition, https://developer.hashicorp.com/consul/api-docs/agent/service#register-service.
-# The environment has the annotations, whose forms annotation_rules.py describes.
+# Needs annotations.awk. In the mesh, `proxy` is set: Kubernetes also sets $MESH_PORT, for a Service with the name mesh.
 
-function trimmed(text) {
-    sub(/^[ \t\r\n]+/, "", text)
-    sub(/[ \t\r\n]+$/, "", text)
-    return text
-}
+function host(port) { return (index(ENVIRON["POD_IP"], ":") ? "[" ENVIRON["POD_IP"] "]" : ENVIRON["POD_IP"]) ":" port }
 
-function quoted(text,    i, character, result) {
-    for (i = 1; i <= length(text); i++) {
-        character = substr(text, i, 1)
-        result = result (character == "\\" || character == "\"" ? "\\" : "") (character ~ /[\t\r]/ ? " " : character)
-    }
-    return "\"" result "\""
-}
-
-# Fill `items` with the lines of a text or, if it has only one, with its parts between commas. Return their number.
-function list(text, items,    i, parts, total, count) {
-    total = split(text, parts, text ~ /\n[ \t]*[^ \t\r\n]/ ? "\n" : ",")
-    for (i = 1; i <= total; i++) if (trimmed(parts[i]) != "") items[++count] = trimmed(parts[i])
-    return count + 0
-}
-
-function key(item) { return trimmed(substr(item, 1, index(item, "=") - 1)) }
-function value(item) { return trimmed(substr(item, index(item, "=") + 1)) }
-
-function check(text, port,    path, parts, host) {
-    if (index(text, "/")) path = substr(text, index(text, "/"))
-    if (split(tolower(substr(text, 1, length(text) - length(path))), parts, ":") > 1) port = parts[2]
-    host = ENVIRON["POD_IP"]
-    host = (index(host, ":") ? "[" host "]" : host) ":" port
-    if (parts[1] == "grpc") return "\"GRPC\":" quoted(host path)
+function target(    check) {
+    # In the mesh, Envoy checks the application, and the client asks Envoy.
+    if (proxy) return "\"HTTP\":" quoted("http://" host(ENVIRON["STATUS_PORT"]) "/health")
+    read_check(check)
+    if (check["kind"] == "tcp") return "\"TCP\":" quoted(host(check["port"]))
+    if (check["kind"] == "grpc") return "\"GRPC\":" quoted(host(check["port"]) check["path"])
     # As in the probes of Kubernetes: certificates do not have the addresses of pods.
-    if (parts[1] == "https") return "\"TLSSkipVerify\":true,\"HTTP\":" quoted("https://" host path)
-    if (parts[1] == "http" || path != "") return "\"HTTP\":" quoted("http://" host path)
-    return "\"TCP\":" quoted(host)
+    return (check["kind"] == "https" ? "\"TLSSkipVerify\":true," : "") \
+        "\"HTTP\":" quoted(check["kind"] "://" host(check["port"]) check["path"])
+}
+
+# If the pod takes no calls, print a check that stays critical, and a comma.
+function print_closed(owner) {
+    if (!ENVIRON["STOPPING"] && first_port() != "") return
+    printf "{\"CheckID\":%s,\"Name\":\"Takes calls\",\"TTL\":\"8760h\",", quoted(owner ":closed")
+    printf "\"Notes\":\"The pod only calls others: it has no port, or it is stopping\"},"
+}
+
+# Print Envoy's registration. It is as healthy as the instance.
+function print_proxy(    items, count, i, parts) {
+    printf ",\"Connect\":{\"SidecarService\":{\"Port\":%s,\"Proxy\":{\"Upstreams\":[", ENVIRON["MESH_PORT"]
+    count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : list(ENVIRON["MESH"], items)
+    for (i = 1; i <= count; i++) {
+        split(items[i], parts, ":")
+        printf "%s{\"DestinationName\":%s,\"LocalBindPort\":%d}", (i > 1 ? "," : ""), quoted(trimmed(parts[1])), parts[2]
+    }
+    printf "]},\"Checks\":["
+    # An alias can miss a check that a repeated registration adds.
+    print_closed(id proxy)
+    printf "{\"CheckID\":%s,\"Name\":\"Instance\",", quoted(id proxy)
+    printf "\"AliasService\":%s,\"Status\":%s}]}}", quoted(id), quoted(ENVIRON["STATUS"])
 }
 
 BEGIN {
@@ -46,7 +45,7 @@ BEGIN {
         printf ",\"Ports\":[{\"Name\":%s,\"Port\":%s,\"Default\":true}", quoted(key(ports[1])), value(ports[1])
         for (j = 2; j <= n; j++) printf ",{\"Name\":%s,\"Port\":%s}", quoted(key(ports[j])), value(ports[j])
         printf "]"
-    } else {
+    } else if (n) {
         printf ",\"Port\":%s", ports[1]
     }
 
@@ -59,8 +58,11 @@ BEGIN {
     for (j = 1; j <= n; j++) printf "%s:%s,", quoted(key(meta[j])), quoted(value(meta[j]))
     printf "\"pod-name\":%s,\"k8s-namespace\":%s}", quoted(ENVIRON["POD_NAME"]), quoted(ENVIRON["POD_NAMESPACE"])
 
+    if (proxy) print_proxy()
+
     printf ",\"Checks\":[{\"CheckID\":%s,\"Name\":\"Application\",\"Status\":%s,", quoted(id), quoted(ENVIRON["STATUS"])
-    printf "%s,\"Interval\":\"2s\",\"Timeout\":\"2s\"},", check(trimmed(ENVIRON["CHECK"]), value(ports[1]))
+    printf "%s,\"Interval\":\"2s\",\"Timeout\":\"2s\"},", target()
+    print_closed(id)
     # If the pod ends without deregistering, another pod may get its address and pass the first check.
     printf "{\"CheckID\":%s,\"Name\":\"Sidecar\",\"Status\":\"passing\",", quoted(id ":sidecar")
     print "\"TTL\":\"1m\",\"DeregisterCriticalServiceAfter\":\"1m\"}]}"

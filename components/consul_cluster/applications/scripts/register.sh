@@ -1,9 +1,9 @@
 # Command of the sidecar: keep this pod registered with a client until the pod ends. $1 is definition.awk. Secrets are only
-# in files of the working directory. Steps and reasons: applications/README.md.
+# in files of the working directory. In the mesh, mesh.sh comes first and sets $proxy. Steps and reasons: applications/README.md.
 set -u
 umask 077
-export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical
-definition=$1 client= node= registered= rounds=0 failures=0 fetched_at=0 logged_in_at=0 ending=
+export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical STOPPING=
+definition=$1 proxy=${proxy-} client= node= registered= rounds=0 failures=0 fetched_at=0 logged_in_at=0 ending=
 
 # `say MESSAGE [DETAILS]`: print both, unless the last line differs only in the numbers of its details, such as a port or a time.
 say() {
@@ -65,11 +65,11 @@ log_in() {
 }
 
 register() {
-    [ "$PORT" ] || { echo "the pod needs the annotation consul-cluster/port" >answer; return 1; }
+    [ "$PORT$proxy" ] || { echo "the pod needs the annotation consul-cluster/port" >answer; return 1; }
     [ -s header ] || log_in || return
-    awk "$definition" >request
+    awk -v proxy="$proxy" "$definition" >request
     call PUT agent/service/register --data @request || return
-    registered=yes rounds=0
+    registered=yes rounds=0 written_for=
 }
 
 # Ask the client about the instance. Another client starts with this status, so a healthy instance stays healthy.
@@ -82,6 +82,7 @@ look() {
     if [ "$code" != 200 ]; then
         reason=$(grep -Eo '"Output":"([^"\\]|\\.)+' answer | cut -c 11-200)
         if [ "$reason" ]; then state=$STATUS:; else state="not checked yet"; fi
+        [ "$PORT" ] && [ -z "$STOPPING" ] || state="it takes no calls" reason=
     fi
     say "$INSTANCE is an instance of $SERVICE at $node: $state" "$reason"
 }
@@ -89,11 +90,14 @@ look() {
 # Delete the instance from every client but $node, once the catalog has it there. A client that is away cannot delete it
 # from the catalog, and one that runs would add it again, so tell both.
 remove_copies() {
-    call GET "catalog/service/$SERVICE?filter=ServiceID==%22$INSTANCE%22" || return
+    call GET "catalog/service/$SERVICE$proxy?filter=ServiceID==%22$INSTANCE$proxy%22" || return
     copies=$(grep -o '"Node":"[^"]*","Address":"[^"]*' answer | cut -d '"' -f 4,8 | tr '"' /)
     [ -z "$node" ] || echo "$copies" | grep -q "^$node/" || return 0
     for copy in $(echo "$copies" | grep -v "^$node/"); do
-        call PUT catalog/deregister --data "{\"Node\":\"${copy%/*}\",\"ServiceID\":\"$INSTANCE\"}" || return
+        for id in "$INSTANCE" ${proxy:+"$INSTANCE$proxy"}; do
+            call PUT catalog/deregister --data "{\"Node\":\"${copy%/*}\",\"ServiceID\":\"$id\"}" ||
+                grep -q "Unknown service" answer || return
+        done
         (client=${copy#*/}; call PUT "agent/service/deregister/$INSTANCE") || true
     done
 }
@@ -104,6 +108,7 @@ stay_registered() {
         registered=
     fi
     [ "$registered" ] || { register && look; } || return
+    [ -z "$proxy" ] || write_envoy_files
     if [ $((rounds % 5)) = 0 ]; then
         call PUT "agent/check/pass/$INSTANCE:sidecar" || return
         # For a minute or two, because a client whose container restarts brings its copy back.
@@ -149,13 +154,15 @@ touch header
 until [ "$ending" ] || [ -s clients ] || fetch_config; do pause 2; done
 fetched_at=$(date +%s)
 [ ! -e clients ] || next_client
-while [ -z "$ending" ]; do
+while [ -z "$ending" ] || { [ "$proxy" ] && [ "$ending" = soon ] && [ -e request ]; }; do
+    # Until the application has ended, Envoy needs its registration to learn where its upstreams are.
+    [ "$ending" = "$STOPPING" ] || STOPPING=$ending registered=
     now=$(date +%s)
     refresh 300
     if stay_registered; then
         failures=0
         # With one address, a client may leave without notice, and the instance is missing until the next look.
-        [ "$ending" ] || pause $(($(wc -l <clients) > 1 ? 2 : 1))
+        [ "$ending" != "$STOPPING" ] || pause $(($(wc -l <clients) > 1 ? 2 : 1))
     else
         recover
     fi

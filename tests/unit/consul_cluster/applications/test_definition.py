@@ -8,8 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consul_cluster.applications.sidecar import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.applications.sidecar import awk_program
 
 POD = {"INSTANCE": "web-1", "SERVICE": "web", "POD_IP": "10.0.0.1", "POD_NAME": "a", "POD_NAMESPACE": "b", "PORT": "80"}
 
@@ -18,9 +17,9 @@ TEXTS = st.text("a1 =,\\\"'`$%&{}ü€", min_size=1).map(str.strip).filter(bool)
 SEPARATORS = st.sampled_from([",", " , ", "\n", "\r\n", "\n\n  "])
 
 
-def definition(**environment: str) -> dict[str, Any]:
-    program = read_script(SCRIPTS / "definition.awk")
-    return json.loads(subprocess.check_output(["awk", program], env=POD | environment))
+def definition(proxy: str = "", **environment: str) -> dict[str, Any]:
+    program = awk_program("definition.awk")
+    return json.loads(subprocess.check_output(["awk", "-v", f"proxy={proxy}", program], env=POD | environment))
 
 
 @given(st.lists(TEXTS), st.dictionaries(NAMES, TEXTS), SEPARATORS)
@@ -62,3 +61,32 @@ def test_the_first_port_is_the_default(ports: dict[str, int], separator: str) ->
 def test_checks(address: str, host: str, check: str, kind: str, target: str) -> None:
     found = definition(CHECK=check, POD_IP=address)["Checks"][0]
     assert {key: found[key] for key in found.keys() & {"TCP", "HTTP", "GRPC"}} == {kind: target.format(host)}
+
+
+def test_the_variables_of_a_service_named_mesh_change_nothing() -> None:
+    assert definition(MESH_PORT="tcp://10.0.0.9:80", STATUS_PORT="tcp://10.0.0.9:80") == definition()
+
+
+def in_mesh(**environment: str) -> dict[str, Any]:
+    return definition("-sidecar-proxy", MESH_PORT="20000", STATUS_PORT="20001", STATUS="passing", **environment)
+
+
+@given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS, st.sampled_from([":", " : "]))
+def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, colon: str) -> None:
+    found = in_mesh(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
+    expected = [{"DestinationName": name, "LocalBindPort": port} for name, port in upstreams.items()]
+    assert found["Connect"]["SidecarService"]["Proxy"]["Upstreams"] == expected
+
+
+@pytest.mark.parametrize("mesh", ["true", " True\n", "false"])
+def test_a_pod_in_the_mesh_is_checked_through_its_envoy(mesh: str) -> None:
+    found = in_mesh(MESH=mesh, CHECK="grpc")
+    assert found["Connect"]["SidecarService"]["Proxy"]["Upstreams"] == []
+    assert found["Checks"][0]["HTTP"] == "http://10.0.0.1:20001/health"
+
+
+@pytest.mark.parametrize("pod", [{}, {"PORT": ""}, {"STOPPING": "soon"}])
+def test_a_pod_without_a_port_or_that_stops_takes_no_calls(pod: dict[str, str]) -> None:
+    found = in_mesh(**pod)
+    for service in (found, found["Connect"]["SidecarService"]):
+        assert ("Takes calls" in [check["Name"] for check in service["Checks"]]) == bool(pod)

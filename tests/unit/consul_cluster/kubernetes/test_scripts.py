@@ -38,11 +38,12 @@ def test_a_stripped_script_is_valid_and_has_no_comment(script: Path) -> None:
 
 
 def test_every_pod_has_its_script_without_comments() -> None:
-    logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",)}
+    logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
     inputs = declare(development(**SNAPSHOTS, **logins, cluster_dns="coredns")).inputs
     texts = "".join(text for resource in inputs.values() for text in strings(resource))
     texts += "".join(strings(declare(development(cluster_dns="coredns-custom")).inputs["Job consul-dns"]))
-    texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
+    data = inputs["ConfigMap consul-registration"]["data"]
+    texts += "".join(strings([json.loads(data["patch"]), json.loads(data["mesh-patch"])]))
     assert [script.name for script in SCRIPTS if read_script(script) not in texts] == []
 
 

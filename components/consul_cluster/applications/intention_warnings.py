@@ -14,14 +14,14 @@ from typing import Any
 import pulumi
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.applications.annotation_rules import PORT, PREFIX
+from consul_cluster.applications.annotation_rules import MESH, PORT
 from consul_cluster.changes.update import is_connected
 from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import SERVICE_KINDS
 
-_ANNOTATIONS = {PORT, f"{PREFIX}mesh"}
+_ANNOTATIONS = {PORT, MESH}
 _WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
 
 # For all calls of kubectl together.

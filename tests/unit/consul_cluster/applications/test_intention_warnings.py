@@ -8,8 +8,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.applications import unknown_services
-from consul_cluster.applications.unknown_services import annotated_services, unknown_service_warnings
+from consul_cluster.applications import intention_warnings
+from consul_cluster.applications.intention_warnings import annotated_services, unknown_service_warnings
 from consul_cluster.settings import Settings
 from tests.support.graph import development
 from tests.support.scripts import write_program
@@ -86,7 +86,7 @@ def test_without_a_cluster_there_is_one_warning(
     calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
 ) -> None:
     write_program(calls.parent, "kubectl", program)
-    monkeypatch.setattr(unknown_services, "_WAIT_SECONDS", 1)
+    monkeypatch.setattr(intention_warnings, "_WAIT_SECONDS", 1)
     started = time.monotonic()
     (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
     assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning

@@ -1,0 +1,101 @@
+"""The sidecars of a pod in the service mesh: the one that registers it, and Envoy. See README.md beside this file."""
+
+import math
+from typing import Any
+
+from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
+
+from consul_cluster.applications.annotation_rules import MESH, MESH_PORT, STATUS_PORT
+from consul_cluster.applications.sidecar import SCRIPTS, Sidecar, awk_program, registration_sidecar
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.identity import AGENT
+from consul_cluster.kubernetes.pod import requirements, variables
+from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Resources, quantity
+from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
+
+LABELS = {MESH: "true"}
+"""The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
+
+STATUS_PORT_NAME = "envoy-status"
+
+_BOOTSTRAP = "envoy.yaml"
+
+# The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
+_UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
+
+# A client checks the instance every 2 s. A rollout must not stop an old pod before callers know the new one.
+_KNOWN_AFTER_SECONDS = 5
+
+# A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
+_LISTENER_DRAIN_SECONDS = 3600
+
+
+def mesh_sidecar(
+    *,
+    namespace: str,
+    image: str,
+    name: str = AGENT,
+    openshift: bool = False,
+    envoy_image: str = DEFAULT_ENVOY_IMAGE,
+    envoy_resources: Resources = DEFAULT_ENVOY_RESOURCES,
+) -> Sidecar:
+    """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
+
+    The first four arguments are those of `registration_sidecar`. The others are like the settings of their names.
+    """
+    plain = registration_sidecar(namespace=namespace, image=image, name=name, openshift=openshift)
+    (register,) = plain.init_containers
+    containers = [
+        _registration_container(register, Naming(name, namespace)),
+        _envoy(register, envoy_image, envoy_resources),
+    ]
+    return Sidecar(containers, plain.volumes, plain.lifecycle, dict(LABELS))
+
+
+def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
+    """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
+    script = read_script(SCRIPTS / "mesh.sh", SCRIPTS / "register.sh")
+    arguments = [awk_program("definition.awk"), awk_program("bootstrap.awk"), read_script(SCRIPTS / _BOOTSTRAP)]
+    environment = {
+        "MESH_PORT": str(MESH_PORT),
+        "STATUS_PORT": str(STATUS_PORT),
+        "GRPC_PORT": str(GRPC_TLS_PORT),
+        "CLIENT_HOST": naming.host(naming.clients),
+    }
+    return register | {
+        "command": ["sh", "-c", script, register["name"], *arguments],
+        "env": [*register["env"], *variables(environment)],
+        "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["test", "-s", _BOOTSTRAP]}},
+    }
+
+
+def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict:
+    """Return Envoy's container. It has the user and the working directory of the one that writes its files."""
+    options = {
+        "config-path": _BOOTSTRAP,
+        "concurrency": math.ceil(quantity(resources.limits.cpu or "0")) or 2,
+        "drain-strategy": "immediate",
+        "drain-time-s": _LISTENER_DRAIN_SECONDS,
+        "log-level": "warn",
+    }
+    arguments = [str(word) for option, value in options.items() for word in (f"--{option}", value)]
+    return {
+        "name": "consul-envoy",
+        "image": image,
+        "restart_policy": "Always",
+        "command": ["envoy", "--disable-hot-restart", *arguments],
+        "working_dir": register["working_dir"],
+        "ports": [{"name": STATUS_PORT_NAME, "container_port": STATUS_PORT}],
+        "startup_probe": {**_UNTIL_IT_WORKS, "tcp_socket": {"port": MESH_PORT}},
+        "readiness_probe": {
+            "http_get": {"path": "/health", "port": STATUS_PORT},
+            "period_seconds": 1,
+            "timeout_seconds": 5,
+            "success_threshold": _KNOWN_AFTER_SECONDS,
+        },
+        "resources": requirements(resources),
+        "security_context": register["security_context"],
+        "volume_mounts": [each for each in register["volume_mounts"] if each["mount_path"] == register["working_dir"]],
+    }

@@ -1,0 +1,39 @@
+# Functions that read the pod's annotations from the environment. annotation_rules.py describes their forms.
+
+function trimmed(text) {
+    sub(/^[ \t\r\n]+/, "", text)
+    sub(/[ \t\r\n]+$/, "", text)
+    return text
+}
+
+function quoted(text,    i, character, result) {
+    for (i = 1; i <= length(text); i++) {
+        character = substr(text, i, 1)
+        result = result (character == "\\" || character == "\"" ? "\\" : "") (character ~ /[\t\r]/ ? " " : character)
+    }
+    return "\"" result "\""
+}
+
+# Fill `items` with the lines of a text or, if it has only one, with its parts between commas. Return their number.
+function list(text, items,    i, parts, total, count) {
+    total = split(text, parts, text ~ /\n[ \t]*[^ \t\r\n]/ ? "\n" : ",")
+    for (i = 1; i <= total; i++) if (trimmed(parts[i]) != "") items[++count] = trimmed(parts[i])
+    return count + 0
+}
+
+function key(item) { return trimmed(substr(item, 1, index(item, "=") - 1)) }
+function value(item) { return trimmed(substr(item, index(item, "=") + 1)) }
+
+function first_port(    ports) {
+    list(ENVIRON["PORT"], ports)
+    return value(ports[1])
+}
+
+# Fill `check` with the `kind` (tcp, http, https or grpc), the `port` and the `path` of the application's check.
+function read_check(check,    text, parts) {
+    text = trimmed(ENVIRON["CHECK"])
+    check["path"] = index(text, "/") ? substr(text, index(text, "/")) : ""
+    split(tolower(substr(text, 1, length(text) - length(check["path"]))), parts, ":")
+    check["port"] = parts[2] != "" ? parts[2] : first_port()
+    check["kind"] = parts[1] != "" ? parts[1] : check["path"] != "" ? "http" : "tcp"
+}

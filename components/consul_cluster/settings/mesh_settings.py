@@ -1,0 +1,52 @@
+"""The settings of the service mesh: where pods may join it, and their Envoy. Pure."""
+
+from typing import Annotated
+
+from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.topic import Topic
+from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
+
+DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.35.9"
+"""The newest Envoy that the default Consul supports: envoyextensions/xdscommon/ENVOY_VERSIONS in Consul's source."""
+
+# A ResourceQuota may demand each of the four.
+DEFAULT_ENVOY_RESOURCES = Resources(
+    requests=ResourceAmounts(cpu="50m", memory="48Mi"), limits=ResourceAmounts(cpu="1", memory="256Mi")
+)
+
+_NEW_PODS = Change("in place, for pods that are created afterwards")
+
+
+class MeshSettings(Topic):
+    """The settings of the service mesh."""
+
+    mesh_namespaces: Annotated[
+        tuple[Label, ...],
+        distinct(),
+        Setting(
+            purpose="The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each "
+            "gets a NetworkPolicy that closes such pods except for their Envoy",
+            allowed="a list of namespaces that exist and are in clientNamespaces; no entry twice; needs aclEnabled, "
+            "and registerPods or serviceLogins",
+            change=Change(
+                "in place, for pods that are created afterwards; removing an entry opens the ports of its running pods"
+            ),
+        ),
+    ] = ()
+    envoy_image: Annotated[
+        Image,
+        Setting(
+            purpose="The image of the Envoy in the pods of the mesh",
+            allowed="an image with `envoy` in its PATH, and with the tag of a version or with a digest",
+            change=_NEW_PODS,
+        ),
+    ] = DEFAULT_ENVOY_IMAGE
+    envoy_resources: Annotated[
+        Resources,
+        Setting(
+            purpose="Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker "
+            "thread for each core of the limit, or two without one",
+            allowed=RESOURCES_ALLOWED,
+            change=_NEW_PODS,
+        ),
+    ] = DEFAULT_ENVOY_RESOURCES
