@@ -15,6 +15,8 @@ from tests.support.settings import ADDITIONS
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
+pytestmark = pytest.mark.soak
+
 NAMESPACE = "platform"
 
 
@@ -105,7 +107,6 @@ def test_instances_stay_while_the_clients_restart(platform: Stack, apps: Consul,
     wait_for("instances in the other cluster", lambda: len(instances(consul, "app")) == 3)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("fault", CLIENT_FAULTS, ids=lambda fault: fault.name)
 def test_instances_stay_when_a_client_is_lost(
     cluster: LocalKubernetes, platform: Stack, apps: Consul, fault: Fault
@@ -128,7 +129,6 @@ def test_consul_checks_a_configuration_before_a_server_restarts(platform: Stack)
     assert consul.uids() == before
 
 
-@pytest.mark.soak
 def test_operations_know_the_clients_of_both_kinds(platform: Stack) -> None:
     with platform.configured(platform.settings | {"clientKind": "StatefulSet", "clientReplicas": 2}):
         platform.up()
