@@ -7,23 +7,12 @@ from typing import Any
 
 import pytest
 
-from tests.support.applications import account, application, instances, unharmed, workload
+from tests.support.applications import account, admitted, application, instances, tried, unharmed, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import pod, running
 from tests.support.stack import PROJECT_DIR, Stack
 
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
-
-
-def tried(namespace: Consul, manifest: dict[str, Any], *options: str) -> str:
-    """Return what Kubernetes says to an object, which it does not store."""
-    manifest["metadata"] = manifest["metadata"] | {"name": "tried"}
-    options = ("--dry-run=server", "--filename=-", *options)
-    return namespace.kubectl("create", *options, stdin=json.dumps(manifest), check=False)
-
-
-def admitted(namespace: Consul, manifest: dict[str, Any]) -> dict[str, Any]:
-    return json.loads(tried(namespace, manifest, "--output=json"))["spec"]
 
 
 def sidecar_log(namespace: Consul, name: str) -> str:

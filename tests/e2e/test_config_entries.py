@@ -40,6 +40,7 @@ def update(stack: Stack, settings: dict[str, Any]) -> None:
     stack.up()
 
 
+@pytest.mark.soak
 def test_entries_are_written_and_removed(consul: Consul, stack: Stack, settings: dict[str, Any]) -> None:
     agents = consul.uids()
     update(stack, settings | RULES)

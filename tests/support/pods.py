@@ -57,7 +57,7 @@ def running(consul: Consul, *objects: dict[str, Any]) -> Generator[None]:
     consul.kubectl("apply", "--filename", "-", stdin=manifest)
     try:
         if pods := [f"pod/{item['metadata']['name']}" for item in objects if item["kind"] == "Pod"]:
-            consul.kubectl("wait", "--for=condition=Ready", *pods)
+            consul.kubectl("wait", "--for=condition=Ready", "--timeout=100s", *pods)
         yield
     finally:
         consul.kubectl("delete", "--filename", "-", "--ignore-not-found", stdin=manifest)
