@@ -10,7 +10,7 @@ from rich.console import Console
 from rich.table import Table
 
 from tools import toolchain
-from tools.bench import bring_up, make_up, previews, scores
+from tools.bench import bring_up, make_up, previews, scores, sidecars
 from tools.bench.figures import Figure
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -32,6 +32,7 @@ def main(
                 *making,
                 *previews.measure(Path(folder) / "previews", cluster, rounds, console),
                 *bring_up.measure(Path(folder) / "up", cluster, rounds, console),
+                *sidecars.measure(Path(folder) / "mesh", cluster, rounds, console),
                 *checked,
             ]
         finally:
