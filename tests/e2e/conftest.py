@@ -1,6 +1,5 @@
 """A Kubernetes cluster and a stack for the end-to-end tests of each worker, separate from those of the user."""
 
-import json
 from collections.abc import Generator, Iterator
 from typing import Any
 
@@ -10,7 +9,7 @@ from tests.support.applications import on_every_node
 from tests.support.consul import Consul
 from tests.support.diagnosis import diagnosis
 from tests.support.local_kubernetes import local_kubernetes
-from tests.support.pods import IDLE, INSIDE, pod, running
+from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION, REGISTERING
 from tests.support.stack import Stack
 from tools import toolchain
@@ -85,10 +84,7 @@ def consul(stack: Stack) -> Consul:
 @pytest.fixture(scope="module")
 def apps(stack: Stack) -> Iterator[Consul]:
     """Yield a namespace of the Pod Security level `restricted`, with an instance of the service `app` on each node."""
-    namespace = Consul(stack.kubeconfig, "apps")
-    metadata = {"name": "apps", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
-    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
-    namespace.kubectl("apply", "--filename=-", stdin=json.dumps(manifest))
+    namespace = restricted_namespace(stack.kubeconfig, "apps")
     with on_every_node(namespace):
         yield namespace
 

@@ -1,6 +1,5 @@
 """Pods in the service mesh, with a real Envoy, and a load on them."""
 
-import json
 from collections import Counter
 from collections.abc import Generator
 from contextlib import contextmanager
@@ -8,7 +7,7 @@ from typing import Any
 
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.pods import IDLE, running
+from tests.support.pods import IDLE, restricted_namespace, running
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -23,11 +22,7 @@ _CALL = """
 def prepare(cluster: LocalKubernetes) -> Consul:
     """Load Envoy's image. Return a namespace of the Pod Security level `restricted`."""
     cluster.load_image(toolchain.envoy_image())
-    namespace = Consul(cluster.kubeconfig, "mesh")
-    metadata = {"name": "mesh", "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
-    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
-    namespace.kubectl("apply", "--filename=-", stdin=json.dumps(manifest))
-    return namespace
+    return restricted_namespace(cluster.kubeconfig, "mesh")
 
 
 def with_mesh(settings: dict[str, Any], **intentions: list[str]) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 from tests.support.consul import Consul
@@ -48,6 +49,15 @@ def pod(
             "volumes": [{"name": name} | (volumes or {})[path] for name, path in mounts.items()],
         },
     }
+
+
+def restricted_namespace(kubeconfig: Path, name: str) -> Consul:
+    """Create a namespace of the Pod Security level `restricted`, unless it exists."""
+    namespace = Consul(kubeconfig, name)
+    metadata = {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}
+    manifest = {"apiVersion": "v1", "kind": "Namespace", "metadata": metadata}
+    namespace.kubectl("apply", "--filename=-", stdin=json.dumps(manifest))
+    return namespace
 
 
 @contextmanager
