@@ -11,7 +11,7 @@ import pytest
 from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar, registration_sidecar
-from consul_cluster.applications.admission import manifest
+from consul_cluster.applications.admission import pod_additions
 from tests.support.applications import account, admitted, application, instances, tried, workload
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
@@ -128,7 +128,7 @@ def test_the_typed_function_and_an_instance_that_is_not_healthy(mesh: Consul, co
     sidecar = mesh_sidecar(namespace=E2E_NAMESPACE, image=toolchain.CONSUL_IMAGE, envoy_image=toolchain.ENVOY_IMAGE)
     typed = application("typed", port="8080", check="/health", mesh="true")
     typed["metadata"]["labels"] |= sidecar.labels
-    typed["spec"] |= manifest({"init_containers": sidecar.init_containers, "volumes": sidecar.volumes})
+    typed["spec"] |= pod_additions(sidecar)
     typed["spec"]["terminationGracePeriodSeconds"] = 1
     with running(mesh, account("typed"), typed):
         wait_for("healthy instance", lambda: healthy_proxies(consul, "typed") == ["typed"])
@@ -196,7 +196,7 @@ def test_what_would_only_seem_to_be_in_the_mesh_is_refused(mesh: Consul, apps: C
         application("db", mesh="true"),
         registration_sidecar(namespace=E2E_NAMESPACE, image=toolchain.CONSUL_IMAGE),
     )
-    plain["spec"] |= manifest({"init_containers": own.init_containers, "volumes": own.volumes})
+    plain["spec"] |= pod_additions(own)
     assert "has no Envoy" in tried(mesh, plain)
     misplaced = workload("Deployment", application("db", port="80"))
     misplaced["metadata"]["annotations"] = {"consul-cluster/mesh": "true"}

@@ -94,11 +94,15 @@ def validating_spec(namespaces: Sequence[str], validations: Iterable[Validation]
     }
 
 
+def pod_additions(sidecar: Sidecar) -> dict[str, list[Any]]:
+    """Return the sidecar as fields of a pod's spec, in the form of Kubernetes' API."""
+    return {"initContainers": manifest(sidecar.init_containers), "volumes": manifest(sidecar.volumes)}
+
+
 def workload_patch(sidecar: Sidecar) -> str:
     """Return the sidecar as the patch of a workload, in JSON."""
-    spec = {"initContainers": manifest(sidecar.init_containers), "volumes": manifest(sidecar.volumes)}
     metadata = {"metadata": {"labels": sidecar.labels}} if sidecar.labels else {}
-    return json.dumps({"spec": {"template": {**metadata, "spec": spec}}})
+    return json.dumps({"spec": {"template": {**metadata, "spec": pod_additions(sidecar)}}})
 
 
 def manifest(value: Any) -> Any:
