@@ -22,7 +22,7 @@ OWN_CLUSTER = $(if $(filter current,$(CLUSTER)),--own-cluster)
 # How often `make soak` causes each fault.
 RUNS ?= 3
 # End-to-end tests that measure gaps between writes: beside other tests, Consul's leader loses its quorum for seconds.
-ALONE := changes.py faults.py certificates.py rotation.py
+ALONE := changes.py faults.py certificates.py rotation.py upgrade.py
 # The tests of other programs, which need more tools than the others.
 PROGRAMS := tests/e2e/test_programs.py
 # Tests of one file share what its fixtures bring up.
