@@ -4,8 +4,6 @@ They are not refused: an intention may come before its application, and tokens o
 """
 
 import json
-import shutil
-import subprocess
 import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from difflib import get_close_matches
@@ -15,6 +13,7 @@ import pulumi
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.applications.annotation_rules import MESH, PORT
+from consul_cluster.changes.current_context import kubectl
 from consul_cluster.changes.update import is_connected
 from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
 from consul_cluster.identity import PROJECT
@@ -117,29 +116,14 @@ def _ask_kubernetes(namespaces: Collection[str], wanted: set[str]) -> set[str]:
         return set()
     if not is_connected():
         raise OSError("this preview has no cluster")
-    if not shutil.which("kubectl"):
-        raise OSError("kubectl is not on the PATH")
     deadline = time.monotonic() + _WAIT_SECONDS
     # Without a context, kubectl would call localhost:8080.
-    _kubectl(deadline, "config", "current-context")
+    kubectl("config", "current-context", seconds=_WAIT_SECONDS)
     found: set[str] = set()
     for namespace in namespaces:
-        listed = _kubectl(deadline, "get", _WORKLOADS, "--namespace", namespace, "--output=json")
+        seconds = max(0, deadline - time.monotonic())
+        listed = kubectl("get", _WORKLOADS, "--namespace", namespace, "--output=json", seconds=seconds)
         found |= annotated_services(json.loads(listed)["items"])
         if wanted <= found:
             break
     return found
-
-
-def _kubectl(deadline: float, *arguments: str) -> str:
-    """Return what kubectl prints. Raises OSError with its last message if it fails."""
-    command, seconds = ["kubectl", *arguments], max(0, deadline - time.monotonic())
-    try:
-        result = subprocess.run(
-            command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False, timeout=seconds
-        )
-    except subprocess.TimeoutExpired:
-        raise OSError(f"kubectl needed more than {_WAIT_SECONDS} s") from None
-    if result.returncode:
-        raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
-    return result.stdout

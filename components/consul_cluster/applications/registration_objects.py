@@ -10,7 +10,7 @@ from consul_cluster.applications.admission import mesh_spec, registering_spec, v
 from consul_cluster.applications.annotation_rules import errors, warnings
 from consul_cluster.applications.envoy import mesh_sidecar
 from consul_cluster.applications.mesh_objects import scrape_annotations
-from consul_cluster.applications.sidecar import registration_sidecar
+from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.identity import PROJECT
@@ -46,16 +46,9 @@ def create_registration(
     sidecar = registration_sidecar(
         namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
     )
-    meshed = mesh_sidecar(
-        namespace=naming.namespace,
-        image=settings.image,
-        name=naming.name,
-        openshift=settings.openshift,
-        envoy_image=settings.envoy_image,
-        envoy_resources=settings.envoy_resources,
-    )
     in_mesh = settings.mesh_namespaces
-    patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if in_mesh else {})
+    meshed = _mesh_sidecar(cluster) if in_mesh else None
+    patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if meshed else {})
     _create_config(cluster, authority, services, patches, opts)
     role = _create_role(cluster, opts)
     if not settings.register_pods:
@@ -66,10 +59,22 @@ def create_registration(
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
-    if in_mesh:
+    if meshed:
         _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, scrape_annotations(settings)), None, last)
     if pulumi.runtime.is_dry_run():
         pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
+
+
+def _mesh_sidecar(cluster: Cluster) -> Sidecar:
+    naming, settings = cluster.naming, cluster.settings
+    return mesh_sidecar(
+        namespace=naming.namespace,
+        image=settings.image,
+        name=naming.name,
+        openshift=settings.openshift,
+        envoy_image=settings.envoy_image,
+        envoy_resources=settings.envoy_resources,
+    )
 
 
 def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:

@@ -2,13 +2,13 @@
 
 import asyncio
 import json
-import shutil
-import subprocess
 import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 import pulumi
+
+from consul_cluster.changes.current_context import kubectl
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
@@ -45,7 +45,7 @@ async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> Non
     """
     try:
         deleted = await asyncio.to_thread(_delete, metadata, generation)
-    except (OSError, json.JSONDecodeError, subprocess.TimeoutExpired) as error:
+    except (OSError, json.JSONDecodeError) as error:
         pulumi.warn(
             f"Cannot delete pods that may block the rolling update of {metadata['name']}: {error}\n"
             "If the update replaces no pod, delete the pod that crashes or cannot start: "
@@ -80,11 +80,4 @@ def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
 
 
 def _kubectl(namespace: str, *arguments: str, stdin: str = "") -> str:
-    """Return what kubectl prints. Raises OSError with its last message if it fails."""
-    if not shutil.which("kubectl"):
-        raise OSError("kubectl is not on the PATH")
-    command = ["kubectl", "--namespace", namespace, *arguments]
-    result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False, timeout=_WAIT_SECONDS)
-    if result.returncode:
-        raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
-    return result.stdout
+    return kubectl("--namespace", namespace, *arguments, seconds=_WAIT_SECONDS, stdin=stdin)

@@ -2,12 +2,8 @@
 # created and no longer declares. Idempotent. After $TIMEOUT seconds without success, print the last error and fail.
 set -u
 
-# `put PATH FILE`: read the management token from a file, and discard the response because it contains tokens.
-put() {
-    { printf 'X-Consul-Token: '; cat "$CONSUL_HTTP_TOKEN_FILE"; } |
-        curl --silent --show-error --fail --output /dev/null --max-time 10 --cacert "$CONSUL_CACERT" \
-            --header @- --request PUT --data "@$2" "$CONSUL_HTTP_ADDR/v1/acl/$1"
-}
+# `put PATH FILE`: discard the response because it contains tokens.
+put() { call_servers "acl/$1" --fail --output /dev/null --request PUT --data "@$2"; }
 
 # Create the policy. If it exists, look up the ID that Consul assigned and update it.
 make_policy() {

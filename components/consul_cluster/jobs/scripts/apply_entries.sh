@@ -3,24 +3,18 @@
 # docs/adr/0040-try-config-entries-first.md. If there is none, it changes nothing and exits with $REFUSED.
 # A step is PUT:FILE or DELETE:KIND/NAME. management_token.sh comes before this file.
 
-call_cluster() {
-    path=$1
-    shift
-    { printf 'X-Consul-Token: '; cat "$CONSUL_HTTP_TOKEN_FILE"; } |
-        curl --silent --show-error --max-time 10 --cacert "$CONSUL_CACERT" --header @- "$@" "$CONSUL_HTTP_ADDR/v1/config$path"
-}
-
+# Like call_servers, for the temporary agent.
 call_trial() {
     path=$1
     shift
-    curl --silent --show-error --max-time 10 --unix-socket trial.sock "$@" "http://localhost/v1/config$path"
+    curl --silent --show-error --max-time 10 --unix-socket trial.sock "$@" "http://localhost/v1/$path"
 }
 
 # `take CALL STEP`: if Consul refuses the step, print the entry and the reason in one line, and fail.
 take() {
     case $2 in
-    PUT:*) verb=write answer=$($1 "" --request PUT --data-binary "@${2#*:}" --write-out ' %{http_code}' 2>&1) ;;
-    *) verb=delete answer=$($1 "/${2#*:}" --request DELETE --write-out ' %{http_code}' 2>&1) ;;
+    PUT:*) verb=write answer=$($1 config --request PUT --data-binary "@${2#*:}" --write-out ' %{http_code}' 2>&1) ;;
+    *) verb=delete answer=$($1 "config/${2#*:}" --request DELETE --write-out ' %{http_code}' 2>&1) ;;
     esac
     [ "${answer##* }" != 200 ] || return 0
     entry=${2#*:}
@@ -30,7 +24,7 @@ take() {
 
 # Save the cluster's entries in live/, and list them in the files own and foreign. Consul ignores the case of names.
 read_live() {
-    call_cluster "/{$ENTRY_KINDS}?pretty" --fail --fail-early >listed || return
+    call_servers "config/{$ENTRY_KINDS}?pretty" --fail --fail-early >listed || return
     touch own foreign copies
     awk -F '"' -v mark="$ENTRY_MARK" '
         /^    [{]/ { file = "live/" ++count; name = "mesh"; marked = 0 }
@@ -130,7 +124,7 @@ apply_entries() {
         return "$REFUSED"
     fi
     for step in $(cat plan); do
-        take call_cluster "$step" || return 1
+        take call_servers "$step" || return 1
     done
 }
 

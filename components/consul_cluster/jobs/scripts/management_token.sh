@@ -15,3 +15,11 @@ choose_management_token() {
     echo "$answer"
     return 1
 }
+
+# `call_servers PATH [OPTION…]`: call the API with the chosen token, which stays out of curl's arguments.
+call_servers() {
+    path=$1
+    shift
+    { printf 'X-Consul-Token: '; cat "$CONSUL_HTTP_TOKEN_FILE"; } |
+        curl --silent --show-error --max-time 10 --cacert "$CONSUL_CACERT" --header @- "$@" "$CONSUL_HTTP_ADDR/v1/$path"
+}
