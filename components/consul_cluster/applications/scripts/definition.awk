@@ -21,13 +21,15 @@ function print_closed(owner) {
     printf "\"Notes\":\"The pod only calls others: it has no port, or it is stopping\"},"
 }
 
-# Print Envoy's registration. It is as healthy as the instance.
+# Print Envoy's registration. It is as healthy as the instance. With IPv6, Consul's default for both addresses is ::1.
 function print_proxy(    items, count, i, parts) {
-    printf ",\"Connect\":{\"SidecarService\":{\"Port\":%s,\"Proxy\":{\"Upstreams\":[", ENVIRON["MESH_PORT"]
+    printf ",\"Connect\":{\"SidecarService\":{\"Port\":%s,", ENVIRON["MESH_PORT"]
+    printf "\"Proxy\":{\"LocalServiceAddress\":\"127.0.0.1\",\"Upstreams\":["
     count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : list(ENVIRON["MESH"], items)
     for (i = 1; i <= count; i++) {
         split(items[i], parts, ":")
-        printf "%s{\"DestinationName\":%s,\"LocalBindPort\":%d}", (i > 1 ? "," : ""), quoted(trimmed(parts[1])), parts[2]
+        printf "%s{\"DestinationName\":%s,", (i > 1 ? "," : ""), quoted(trimmed(parts[1]))
+        printf "\"LocalBindAddress\":\"127.0.0.1\",\"LocalBindPort\":%d}", parts[2]
     }
     printf "]},\"Checks\":["
     # An alias can miss a check that a repeated registration adds.

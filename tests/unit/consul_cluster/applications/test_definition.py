@@ -74,8 +74,11 @@ def in_mesh(**environment: str) -> dict[str, Any]:
 @given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS, st.sampled_from([":", " : "]))
 def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, colon: str) -> None:
     found = in_mesh(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
-    expected = [{"DestinationName": name, "LocalBindPort": port} for name, port in upstreams.items()]
-    assert found["Connect"]["SidecarService"]["Proxy"]["Upstreams"] == expected
+    local = "127.0.0.1"
+    expected = [
+        {"DestinationName": name, "LocalBindAddress": local, "LocalBindPort": port} for name, port in upstreams.items()
+    ]
+    assert found["Connect"]["SidecarService"]["Proxy"] == {"LocalServiceAddress": local, "Upstreams": expected}
 
 
 @pytest.mark.parametrize("mesh", ["true", " True\n", "false"])
