@@ -2,17 +2,19 @@
 
 import json
 import re
+from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar, registration_sidecar
 from consul_cluster.applications.admission import pod_additions
-from tests.support.applications import account, admitted, application, instances, tried, workload
+from tests.support.applications import WEB_SERVER, account, admitted, application, instances, tried, workload
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import (
@@ -256,3 +258,27 @@ def test_the_patch_needs_no_admission_policy(
         mesh.kubectl("rollout", "status", "deployment", *pods)
         wait_for("answer", lambda: mesh.run("deployment/caller", *CURL, "127.0.0.1:5432/health") == "ok\n")
         assert len(mesh.objects("pods", "--selector=app=store,consul-cluster/mesh=true")) == 1
+
+
+@pytest.mark.soak
+def test_the_manuals_entries_split_requests_and_allow_only_get(
+    mesh: Consul, stack: Stack, settings: dict[str, Any]
+) -> None:
+    page_text = (PROJECT_DIR / "docs" / "intentions.md").read_text()
+    (example,) = re.findall("consul-cluster:(configEntries:.*?)```", page_text, re.DOTALL)
+    stack.configure(settings | yaml.safe_load(example))
+    stack.up()
+
+    def api(version: int) -> dict[str, Any]:
+        serve = ["sh", "-c", f"echo {version} >/tmp/index.html; {WEB_SERVER[2]}"]
+        made = application("api", serve, port="8080", mesh="true", meta=f"version={version}")
+        return made | {"metadata": made["metadata"] | {"name": f"api-{version}"}}
+
+    reader = application("reader", IDLE, mesh="api:5432")
+    reader["spec"]["serviceAccountName"] = "web"
+    with running(mesh, account("api"), api(1), api(2), reader):
+        answers = Counter(mesh.run("reader", *CURL, "127.0.0.1:5432/?[1-500]").split())
+        # 50 are expected, with a standard deviation of 7.
+        assert answers.keys() == {"1", "2"}
+        assert 20 < answers["2"] < 90
+        assert mesh.run("reader", *CURL, "--request", "POST", "127.0.0.1:5432") == "RBAC: access denied"
