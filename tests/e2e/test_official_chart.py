@@ -18,7 +18,7 @@ from tests.support.chart_values import chart_values
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_NAMESPACE
-from tests.support.stack import Stack
+from tests.support.stack import PROJECT_DIR, Stack
 
 pytestmark = pytest.mark.soak
 
@@ -211,6 +211,22 @@ def test_a_gateway_reaches_every_address_that_the_servers_advertise(installed: C
 
 def test_the_selector_in_the_values_gives_no_service_account_a_token(installed: Chart) -> None:
     assert "Permission denied" in installed.try_login(GATEWAY_METHOD, "web")[0]
+
+
+def test_the_policy_keeps_the_controllers_name_to_the_charts_namespace(chart: Chart, consul: Consul) -> None:
+    def refused(namespace: Consul, manifest: dict[str, Any]) -> bool:
+        arguments = ("create", "--dry-run=server", "--filename=-")
+        return "are reserved" in namespace.kubectl(*arguments, stdin=json.dumps(manifest), check=False)
+
+    policy = ("--filename", str(PROJECT_DIR / "examples" / "official-chart" / "reserved-names.yaml"))
+    consul.kubectl("apply", *policy)
+    try:
+        wait_for("refusal", lambda: refused(consul, account(CONTROLLER)))
+        assert refused(consul, account("web", **{"consul.hashicorp.com/service-name": CONTROLLER}))
+        assert not refused(consul, account("web"))
+        assert not refused(chart.namespace, account(f"{PREFIX}-other"))
+    finally:
+        consul.kubectl("delete", *policy)
 
 
 def test_the_charts_token_is_not_the_management_token(chart: Chart) -> None:
