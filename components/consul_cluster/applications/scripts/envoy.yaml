@@ -10,6 +10,8 @@ dynamic_resources:
     api_type: DELTA_GRPC
     grpc_services:
       - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: 0.5s, max_interval: 2s } } }
+# With Envoy's default of 100, it would refuse every HTTP listener: Consul's regular expressions for intentions are larger.
+layered_runtime: { layers: [{ name: base, static_layer: { re2.max_program_size.error_level: 1048576 } }] }
 # Without a limit, Envoy logs a warning. Its memory is the real limit.
 overload_manager:
   resource_monitors:
