@@ -23,6 +23,8 @@ from tools import toolchain
 RECORDINGS = Path(__file__).parent / "recordings"
 SETTINGS: dict[str, Any] = {"environment": "development", "storage_nodes": ("node-1", "node-2", "node-3")}
 
+MESH: dict[str, Any] = {"client_namespaces": ("mesh",), "mesh_namespaces": ("mesh",), "register_pods": True}
+
 # The clock of promtool begins at 1970-01-01T00:00:00Z.
 CA_EXPIRY = "1980-01-01T00:00:00Z"
 
@@ -60,6 +62,11 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
         "full_disk",
         {"server_replicas": 1, "client_replicas": 0},
         {14: set(), 20: {"ConsulDiskFillingUp warning"}},
+    ),
+    (
+        "refusing_envoy",
+        {"server_replicas": 1, "client_replicas": 0} | MESH,
+        {9: set(), 20: {"ConsulEnvoyRefusedConfiguration warning"}},
     ),
     (
         "power_cut",
@@ -110,7 +117,7 @@ def expected(labels: Mapping[str, str]) -> dict[str, Any]:
 
 @pytest.mark.parametrize(
     "settings",
-    [{}, {"server_replicas": 1, "client_replicas": 0}, {"certificate_renewal_hours": 1}],
+    [MESH, {"server_replicas": 1, "client_replicas": 0}, {"certificate_renewal_hours": 1}],
     ids=["three servers", "one server, no clients", "late renewal"],
 )
 def test_prometheus_accepts_the_rules(tmp_path: Path, settings: dict[str, Any]) -> None:

@@ -26,6 +26,9 @@ _MESH_CA_HOURS = 28 * 24
 FULL_DISK_PERCENT = 80
 """The use of a server's disk from which on it needs attention. A server whose disk is full accepts no writes."""
 
+ENVOY_REFUSALS = "envoy_[a-z_]+_update_rejected"
+"""The pattern of the metrics that count what an Envoy has refused, such as listeners, clusters and routes."""
+
 _DOCS = "https://developer.hashicorp.com/consul"
 
 
@@ -36,7 +39,7 @@ def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str,
     """
     alerts = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
-    alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings)]
+    alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings), *_mesh_alerts(naming, settings)]
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 
@@ -193,6 +196,23 @@ def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, A
         action=f"Read the logs of the last runs: `kubectl -n {naming.namespace} get jobs`. They save a snapshot "
         f"({naming.snapshot}) and test it ({naming.snapshot_test}).",
         page="commands/snapshot",
+    )
+
+
+def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
+    if not settings.mesh_namespaces:
+        return
+    refusals = f'{{__name__=~"{ENVOY_REFUSALS}", namespace=~"{"|".join(settings.mesh_namespaces)}"}}'
+    yield _alert(
+        naming,
+        "ConsulEnvoyRefusedConfiguration",
+        f"count by (consul_source_service) ({refusals} > 0)",
+        minutes=5,
+        severity="warning",
+        summary="an Envoy of {{ $labels.consul_source_service }} has refused a change, and may use old intentions",
+        action="Look for `rejected` in the log of the pods' container consul-envoy. Correct configEntries or "
+        "envoyImage, and replace the pods.",
+        page="docs/reference/proxy/envoy",
     )
 
 
