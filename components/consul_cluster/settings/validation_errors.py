@@ -49,8 +49,8 @@ def _problem(entry: Entry, detail: Mapping[str, Any], refusal: Refusal) -> Probl
         value = NOT_SHOWN  # the path ends with it
     elif isinstance(value, list | tuple | dict):
         # Its values may be secrets.
-        value, reason = NOT_SHOWN, "it is a map" if isinstance(value, dict) else "it is a list"
-    elif detail["type"] == "tuple_type" and _WORDS.fullmatch(str(value)):
+        value, reason = NOT_SHOWN, reason or ("it is a map" if isinstance(value, dict) else "it is a list")
+    elif detail["type"] == "tuple_type" and value is not None and _WORDS.fullmatch(str(value)):
         reason, instead = "it is not a list", re.split(r"[,\s]+", str(value))
     elif is_changed_date(value):
         reason = QUOTES

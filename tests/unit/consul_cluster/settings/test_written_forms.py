@@ -103,6 +103,8 @@ def test_a_certificate_may_be_written_in_any_way_that_keeps_it() -> None:
         ({"nodeAddresses": ["10.0.1.5/16"]}, ["nodeAddresses[0]", "10.0.0.0/16"]),
         ({"clientNamespaces": "web"}, ["clientNamespaces", "[web]"]),
         ({"clientNamespaces": "web, shop"}, ["clientNamespaces", "[web, shop]"]),
+        ({"envoyResources": {"requests": {"cpu": 2}, "limits": {"cpu": 1}}}, ["cpu, 2, is above its limit, 1"]),
+        ({"intentions": {"db": None}}, ["intentions.db", "(not set)", "allowed: "]),
         ({"clientNamespaces": {"web": ""}}, ["clientNamespaces cannot", "it is a map"]),
         ({"extraEnvironment": [{"name": "A", "value": "hidden"}]}, ["extraEnvironment cannot", "it is a list"]),
         ({"clientNamespaces": ["web", "consul"]}, ["clientNamespaces = ", "the namespace of the cluster"]),
