@@ -138,7 +138,9 @@ def _container_processes(cluster: LocalKubernetes, namespace: str, pod: str, con
 
 def _container(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None) -> tuple[Cgroup, list[int]]:
     described = cluster.kubectl.get("pod", pod, f"--namespace={namespace}")
-    statuses = {status["name"]: status for status in described["status"].get("containerStatuses", ())}
+    # Sidecars are init containers.
+    kinds = ("containerStatuses", "initContainerStatuses")
+    statuses = {status["name"]: status for kind in kinds for status in described["status"].get(kind, ())}
     name = container or described["spec"]["containers"][0]["name"]
     if name not in statuses:
         raise DevclusterError(
