@@ -132,10 +132,20 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
         f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
     )
-    upstreams, port = _items("mesh"), "item.split(':')[1].trim()"
+    upstreams = _parts("variables.mesh.replace('\\n', ',').split(',')")
+    port = "item.split(':')[1].trim()"
+    # Envoy would check itself, and find a dead application healthy.
+    checked = "(variables.check.trim().split('/')[0] + ':').split(':')[1]"
+    yield _annotation(
+        "check",
+        f"!variables.meshed || !{_matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
+        f"&& {port} != '' && {port} == {checked})",
+        f"in the mesh a port of the application, but not {MESH_PORT}, {STATUS_PORT} or that of an upstream",
+    )
     counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
     formed = f"{_matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
-    free = f"!{_matches(port, envoys)} && {port} != variables.port.trim()"
+    reserved = _matches("item", f"({naming.reserved_services}) *:.*")
+    free = f"!{_matches(port, envoys)} && {port} != variables.port.trim() && !{reserved}"
     same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
     yield _annotation(
         "mesh",
@@ -143,7 +153,7 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
         f"true, false, or at most {_MOST_UPSTREAMS} different services that the pod calls, each with its own port at "
         f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
-        f"or that of {PORT}",
+        f"or that of {PORT}. A service is not {AGENT} or NAME-sidecar-proxy",
     )
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
     yield _validation(
@@ -174,7 +184,11 @@ def warnings() -> Iterator[Validation]:
 
 def _items(name: str) -> str:
     """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
-    parts = f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')"
+    return _parts(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
+
+
+def _parts(parts: str) -> str:
+    """Return the expression for a list of texts without the spaces around them, and without empty ones."""
     return f"{parts}.map(part, part.trim()).filter(part, part != '')"
 
 

@@ -22,10 +22,12 @@ function print_closed(owner) {
 }
 
 # Print Envoy's registration. It is as healthy as the instance. With IPv6, Consul's default for both addresses is ::1.
-function print_proxy(    items, count, i, parts) {
+function print_proxy(    text, items, count, i, parts) {
     printf ",\"Connect\":{\"SidecarService\":{\"Port\":%s,", ENVIRON["MESH_PORT"]
     printf "\"Proxy\":{\"LocalServiceAddress\":\"127.0.0.1\",\"Upstreams\":["
-    count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : list(ENVIRON["MESH"], items)
+    text = ENVIRON["MESH"]
+    gsub(/\n/, ",", text)
+    count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : list(text, items)
     for (i = 1; i <= count; i++) {
         split(items[i], parts, ":")
         printf "%s{\"DestinationName\":%s,", (i > 1 ? "," : ""), quoted(trimmed(parts[1]))

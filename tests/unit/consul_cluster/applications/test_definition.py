@@ -71,7 +71,7 @@ def in_mesh(**environment: str) -> dict[str, Any]:
     return definition("-sidecar-proxy", MESH_PORT="20000", STATUS_PORT="20001", STATUS="passing", **environment)
 
 
-@given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS, st.sampled_from([":", " : "]))
+@given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS | st.just(",\n"), st.sampled_from([":", " : "]))
 def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, colon: str) -> None:
     found = in_mesh(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
     local = "127.0.0.1"
