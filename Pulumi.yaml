@@ -19,7 +19,7 @@ config:
     description: The cluster's namespace
     default: consul
   createNamespace:
-    description: Whether the stack creates the namespace. If false, it must exist, and may contain other objects
+    description: Whether the stack creates the namespace. If false, it must exist, and may contain other objects; `chartNamespace` and `meshNamespaces` must then exist too
     default: true
   datacenter:
     type: string
@@ -190,7 +190,7 @@ config:
     description: The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
     default: ''
   meshNamespaces:
-    description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each gets a NetworkPolicy that closes such pods except for their Envoy
+    description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy
     default: []
   envoyImage:
     type: string

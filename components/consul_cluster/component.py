@@ -156,6 +156,11 @@ def _warnings(settings: Settings, update: Update, given: Mapping[int, GivenCa], 
             f"an alert about their age would fire. Set {hours + 1} or more"
         )
     yield from unknown_service_warnings(settings)
+    if update.left_mesh:
+        yield (
+            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of running pods open, and new "
+            "pods cannot join the mesh. Take all workloads out of it first: docs/mesh.md, Leave the mesh"
+        )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"
     if update.starts_over:

@@ -4,12 +4,14 @@ from typing import Any
 
 import pulumi
 from pulumi_kubernetes.apiextensions import CustomResource
+from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
 from consul_cluster.applications.annotation_rules import MESH_PORT, STATUS_PORT
 from consul_cluster.applications.envoy import LABELS, STATUS_PORT_NAME
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import CLIENT
+from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import Peers, in_addresses, in_namespaces, tcp
@@ -17,7 +19,7 @@ from consul_cluster.settings import Settings
 
 
 def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkPolicy]:
-    """Create a NetworkPolicy in each of `mesh_namespaces`, and a PodMonitor if the Prometheus Operator monitors."""
+    """Create each of `mesh_namespaces` with a NetworkPolicy, and a PodMonitor if the Prometheus Operator monitors."""
     naming, settings = cluster.naming, cluster.settings
     name = f"{naming.name}-mesh"
     if settings.mesh_namespaces and settings.monitoring == "operator":
@@ -25,15 +27,14 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkP
         CustomResource(name, OPERATOR_API, "PodMonitor", metadata=cluster.metadata(name), spec=spec, opts=opts)
     # The names of two clusters may be equal, if their namespaces differ.
     unique = cluster.namespace.apply(lambda own: f"{name}.{own}")
-    return [
-        NetworkPolicy(
-            f"{name}-{namespace}",
-            metadata={"namespace": namespace, "name": unique, "labels": naming.labels()},
-            spec=mesh_policy(naming, settings),
-            opts=opts,
-        )
-        for namespace in settings.mesh_namespaces
-    ]
+
+    def close(namespace: str) -> NetworkPolicy:
+        own = f"{name}-{namespace}"
+        existing = ensure_namespace(own, namespace, settings, opts)
+        metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
+        return NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts)
+
+    return [close(namespace) for namespace in settings.mesh_namespaces]
 
 
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 import pulumi
-from pulumi_kubernetes.core.v1 import Namespace, Secret
+from pulumi_kubernetes.core.v1 import Secret
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import CHART
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.kubernetes.filled_secret import fill_secret
-from consul_cluster.kubernetes.protection import retained
+from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.settings import Problem, Settings
 from consul_cluster.trust.authority import Authority
 
@@ -25,22 +25,13 @@ def create_chart_secret(
 
     `issued` are the ACL tokens by name.
     """
-    if not cluster.settings.chart_namespace or issued is None:
+    settings = cluster.settings
+    if not settings.chart_namespace or issued is None:
         return
     name = f"{cluster.naming.name}-chart"
-    chart = replace(cluster, namespace=_create_namespace(name, cluster.settings, opts))
+    chart = replace(cluster, namespace=ensure_namespace(name, settings.chart_namespace, settings, opts))
     secret = Secret(name, metadata=chart.metadata(name), opts=opts)
     fill_secret(name, chart, secret.metadata.name, {CA_CERTIFICATE: authority.chains, _TOKEN: issued[CHART]}, opts)
-
-
-def _create_namespace(name: str, settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
-    """Create the chart's namespace, unless the stack may not create namespaces. Return the namespace's name.
-
-    The namespace may exist already, and it has the objects of others. So the stack neither changes nor deletes it.
-    """
-    if not settings.create_namespace:
-        return pulumi.Output.from_input(settings.chart_namespace)
-    return Namespace(name, metadata={"name": settings.chart_namespace}, opts=retained(opts, when=True)).metadata.name
 
 
 def shared_namespace(settings: Settings) -> Iterator[Problem]:

@@ -63,6 +63,16 @@ def create_namespace(naming: Naming, settings: Settings, update: Update, opts: p
     return Cluster(naming, settings, update, namespace.metadata.apply(name) if may_be_used else namespace.metadata.name)
 
 
+def ensure_namespace(name: str, namespace: str, settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
+    """Create a namespace of others as the resource `name`, unless the stack may not create namespaces. Return its name.
+
+    It may exist already, and it has the objects of others. So the stack neither changes nor deletes it.
+    """
+    if not settings.create_namespace:
+        return pulumi.Output.from_input(namespace)
+    return Namespace(name, metadata={"name": namespace}, opts=retained(opts, when=True)).metadata.name
+
+
 def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
     """Return the cluster. Until an update has filled the `secrets`, objects in its namespace then wait for a check.
 

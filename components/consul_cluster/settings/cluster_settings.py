@@ -56,7 +56,8 @@ class ClusterSettings(Topic):
     create_namespace: Annotated[
         bool,
         Setting(
-            purpose="Whether the stack creates the namespace. If false, it must exist, and may contain other objects",
+            purpose="Whether the stack creates the namespace. If false, it must exist, and may contain other objects; "
+            "`chartNamespace` and `meshNamespaces` must then exist too",
             allowed="true or false",
             change=refused(
                 "Pulumi would delete the namespace with everything in it, or take over one that it did not create"

@@ -25,11 +25,12 @@ class MeshSettings(Topic):
         distinct(),
         Setting(
             purpose="The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each "
-            "gets a NetworkPolicy that closes such pods except for their Envoy",
-            allowed="a list of namespaces that exist and are in clientNamespaces; no entry twice; needs aclEnabled, "
+            "is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy",
+            allowed="a list of namespaces that are in clientNamespaces; no entry twice; needs aclEnabled, "
             "and registerPods or serviceLogins",
             change=Change(
-                "in place, for pods that are created afterwards; removing an entry opens the ports of its running pods"
+                "in place, for pods that are created afterwards; removing an entry opens the ports of its running "
+                "pods, and refuses new ones with the annotation"
             ),
         ),
     ] = ()

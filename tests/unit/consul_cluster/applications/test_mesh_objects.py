@@ -4,7 +4,7 @@ from typing import Any
 
 from consul_cluster.applications.mesh_objects import mesh_policy
 from consul_cluster.naming import Naming
-from tests.support.graph import development
+from tests.support.graph import declare, development
 
 MESH = {"client_namespaces": ("shop", "bank"), "register_pods": True, "mesh_namespaces": ("shop",)}
 
@@ -31,3 +31,10 @@ def test_only_envoys_ports_are_open() -> None:
 def test_gateways_may_call_and_prometheus_may_read() -> None:
     found = callers(chart_namespace="gateways", monitoring_namespace="metrics", node_addresses=("10.0.0.0/24",))
     assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "metrics", "10.0.0.0/24"]}
+
+
+def test_the_stack_creates_a_namespace_of_the_mesh_only_if_it_may() -> None:
+    assert declare(development(**MESH)).inputs["Namespace consul-mesh-shop"]["metadata"] == {"name": "shop"}
+    declared = declare(development(**MESH, create_namespace=False))
+    assert declared.of_kind("Namespace") == {}
+    assert declared.inputs["NetworkPolicy consul-mesh-shop"]["metadata"]["namespace"] == "shop"
