@@ -11,7 +11,7 @@ import pytest
 from tests.support.applications import unharmed
 from tests.support.consul import Consul, wait_for
 from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
-from tests.support.mesh import caller_and_store, no_call_fails, prepare, roll_out, with_mesh
+from tests.support.mesh import caller_and_stores, no_call_fails, prepare, roll_out, with_mesh
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT
@@ -96,7 +96,7 @@ def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul, apps: Con
 
 def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack: Stack) -> None:
     mesh = prepare(cluster)
-    stack.configure(with_mesh(stack.settings, store=["caller"]))
+    stack.configure(with_mesh(stack.settings))
     stack.up()
-    with caller_and_store(mesh), no_call_fails(mesh):
-        roll_out(mesh, "store")
+    with caller_and_stores(mesh), no_call_fails(mesh):
+        roll_out(mesh)

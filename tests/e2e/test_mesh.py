@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-import yaml
 from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar, registration_sidecar
@@ -18,10 +17,12 @@ from tests.support.applications import WEB_SERVER, account, admitted, applicatio
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import (
-    caller_and_store,
+    caller_and_stores,
+    entries_of,
     healthy_proxies,
     no_call_fails,
     prepare,
+    refusals,
     roll_out,
     with_mesh,
 )
@@ -39,8 +40,11 @@ CURL = ("curl", "--silent", "--show-error", "--max-time", "3")
 def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
     """Yield a namespace with the pods of examples/mesh, and with `outsider`, which is not in the mesh."""
     namespace, before = prepare(cluster), stack.settings
-    intentions = {"db": ["web", "batch"], "web": ["edge"], "store": ["caller"], "echo": ["batch"]}
-    stack.configure(with_mesh(before, **intentions) | {"meshAccessLogs": True, "monitoringNamespace": "watching"})
+    intentions = {"db": ["web", "batch"], "web": ["edge"], "echo": ["batch"]}
+    entries = entries_of("intentions.md")
+    stack.configure(
+        with_mesh(before, *entries, **intentions) | {"meshAccessLogs": True, "monitoringNamespace": "watching"}
+    )
     stack.up()
     namespace.kubectl("apply", "--filename", str(EXAMPLES))
     with running(namespace, pod("outsider", IDLE)):
@@ -48,7 +52,7 @@ def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
         yield namespace
     namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
     stack.configure(before)
-    stack.up()
+    assert "meshNamespaces loses mesh: the ports of running pods open" in stack.up()
     assert namespace.objects("networkpolicies") == []
 
 
@@ -91,14 +95,49 @@ def test_a_job_calls_from_its_start_and_ends_and_another_service_is_denied(mesh:
     assert "batch" not in consul.consul("catalog", "services")
 
 
+def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> None:
+    def api(version: int) -> dict[str, Any]:
+        serve = ["sh", "-c", f"echo {version} >/tmp/index.html; {WEB_SERVER[2]}"]
+        made = application("api", serve, port="8080", mesh="true", meta=f"version={version}")
+        return made | {"metadata": made["metadata"] | {"name": f"api-{version}"}}
+
+    reader = application("reader", IDLE, mesh="api:5432")
+    reader["spec"]["serviceAccountName"] = "web"
+    with running(mesh, account("api"), api(1), api(2), reader):
+        wait_for("both versions", lambda: {*mesh.run("reader", *CURL, "127.0.0.1:5432/?[1-50]").split()} == {"1", "2"})
+        answers = Counter(mesh.run("reader", *CURL, "127.0.0.1:5432/?[1-300]").split())
+        # 30 are expected, with a standard deviation of 5.
+        assert answers.keys() == {"1", "2"}
+        assert 5 < answers["2"] < 60
+        assert mesh.run("reader", *CURL, "--request", "POST", "127.0.0.1:5432") == "RBAC: access denied"
+        assert {*refusals(mesh, "reader").values()} == {*refusals(mesh, "api-1").values()} == {0}
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("protocol", ["http", "http2", "grpc"])
+def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, consul: Consul, protocol: str) -> None:
+    def write(**more: object) -> None:
+        entry = {"Kind": "service-defaults", "Name": "odd", "Protocol": protocol, **more}
+        command = "CONSUL_HTTP_TOKEN_FILE=/consul/acl/management-token consul config write -"
+        consul.run("consul-0", "sh", "-c", command, stdin=json.dumps(entry))
+
+    write()
+    with running(mesh, account("odd"), application("odd", port="8080", mesh="odd:5432")):
+        assert {*refusals(mesh, "odd").values()} == {0}
+        write(EnvoyExtensions=[{"Name": "builtin/lua", "Arguments": {"Listener": "inbound", "Script": "not Lua"}}])
+        wait_for("refusal", lambda: refusals(mesh, "odd")["envoy_listener_manager_lds_update_rejected"])
+        assert "rejected" in mesh.kubectl("logs", "odd", "--container=consul-envoy")
+    consul.consul("config", "delete", "-kind=service-defaults", "-name=odd")
+
+
 @pytest.mark.soak
 def test_a_rollout_and_a_restart_of_the_clients_drop_no_call(mesh: Consul, consul: Consul) -> None:
-    with caller_and_store(mesh, replicas=1), no_call_fails(mesh):
+    with caller_and_stores(mesh, replicas=1), no_call_fails(mesh):
         assert instances(consul, "caller-sidecar-proxy") == []
         # Each of the two sidecars moves. The rollout shows that the caller's Envoy has followed.
         consul.kubectl("rollout", "restart", "statefulset/consul-client")
         consul.kubectl("rollout", "status", "statefulset/consul-client")
-        roll_out(mesh, "store")
+        roll_out(mesh)
 
 
 def test_upstreams_work_until_the_application_has_ended(mesh: Consul) -> None:
@@ -181,11 +220,13 @@ def test_the_ui_shows_the_topology(mesh: Consul, cluster: LocalKubernetes, stack
             for value in ("db", "yes", "db=5432", "DB:5432", "db:80", "db:8080", "db:20000", "[db:5432]")
         ),
         *(("mesh", value) for value in ("", "db:5432 cache:6379", "db:5432,db:5433", "db:5432,cache:5432")),
+        *(("mesh", value) for value in ("consul:8500", "db-sidecar-proxy:5432")),
         *(("port", value) for value in ("20000", "a=80,b=81")),
+        *(("check", value) for value in ("tcp:20000", ":20001/health", "http:5432/a:1")),
     ],
 )
 def test_a_bad_value_is_refused_with_its_name(mesh: Consul, key: str, value: str) -> None:
-    said = tried(mesh, workload("Deployment", application("db", **{"port": "8080", "mesh": "true", key: value})))
+    said = tried(mesh, workload("Deployment", application("db", **{"port": "8080", "mesh": "db:5432", key: value})))
     assert f"annotation consul-cluster/{key} = {json.dumps(value)} cannot be used; allowed: " in said
 
 
@@ -212,8 +253,8 @@ def test_the_policy_adds_each_container_once(mesh: Consul) -> None:
         return [each["name"].split("-")[1] for each in admitted(mesh, made).get("initContainers", [])]
 
     most = "\n".join(f"{'s' * 60}{number}:{30000 + number}" for number in range(50))
-    for value in (" True\n", "db : 5432, cache:6379,", most):
-        assert added(port="80", mesh=value) == ["register", "envoy"]
+    for value in (" True\n", "db : 5432, cache:6379,", "a:5432,\nb:5433, c:5434\n", most):
+        assert added(port="80", check=":81/a:5432", mesh=value) == ["register", "envoy"]
     assert added({"resources": {"limits": {"cpu": "100m", "memory": "32Mi"}}}, mesh="true") == ["register", "envoy"]
     assert (added(port="80", mesh="False"), added(mesh="false")) == (["register"], [])
     # A check that costs too much would be ignored.
@@ -258,27 +299,3 @@ def test_the_patch_needs_no_admission_policy(
         mesh.kubectl("rollout", "status", "deployment", *pods)
         wait_for("answer", lambda: mesh.run("deployment/caller", *CURL, "127.0.0.1:5432/health") == "ok\n")
         assert len(mesh.objects("pods", "--selector=app=store,consul-cluster/mesh=true")) == 1
-
-
-@pytest.mark.soak
-def test_the_manuals_entries_split_requests_and_allow_only_get(
-    mesh: Consul, stack: Stack, settings: dict[str, Any]
-) -> None:
-    page_text = (PROJECT_DIR / "docs" / "intentions.md").read_text()
-    (example,) = re.findall("consul-cluster:(configEntries:.*?)```", page_text, re.DOTALL)
-    stack.configure(settings | yaml.safe_load(example))
-    stack.up()
-
-    def api(version: int) -> dict[str, Any]:
-        serve = ["sh", "-c", f"echo {version} >/tmp/index.html; {WEB_SERVER[2]}"]
-        made = application("api", serve, port="8080", mesh="true", meta=f"version={version}")
-        return made | {"metadata": made["metadata"] | {"name": f"api-{version}"}}
-
-    reader = application("reader", IDLE, mesh="api:5432")
-    reader["spec"]["serviceAccountName"] = "web"
-    with running(mesh, account("api"), api(1), api(2), reader):
-        answers = Counter(mesh.run("reader", *CURL, "127.0.0.1:5432/?[1-500]").split())
-        # 50 are expected, with a standard deviation of 7.
-        assert answers.keys() == {"1", "2"}
-        assert 20 < answers["2"] < 90
-        assert mesh.run("reader", *CURL, "--request", "POST", "127.0.0.1:5432") == "RBAC: access denied"

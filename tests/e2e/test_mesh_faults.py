@@ -2,6 +2,7 @@
 
 import json
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
@@ -10,7 +11,16 @@ import pytest
 from tests.support.applications import instances
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
-from tests.support.mesh import caller_and_store, healthy_proxies, no_call_fails, prepare, roll_out, with_mesh
+from tests.support.mesh import (
+    STORES,
+    caller_and_stores,
+    entries_of,
+    healthy_proxies,
+    no_call_fails,
+    prepare,
+    roll_out,
+    with_mesh,
+)
 from tests.support.operations import consul_cluster, rotate
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -23,6 +33,12 @@ pytestmark = pytest.mark.soak
 
 NAMESPACE = "mesh-faults"
 
+# Prints the status of each call.
+CALLS_FOR_40_SECONDS = """
+    curl --silent --rate 10/s --max-time 10 --write-out '%{stderr}%{http_code}\\n' \
+        '127.0.0.1:5432/health?[1-400]' 2>&1 >/dev/null || true
+"""
+
 
 @pytest.fixture(scope="module")
 def mesh(cluster: LocalKubernetes) -> Consul:
@@ -31,14 +47,18 @@ def mesh(cluster: LocalKubernetes) -> Consul:
 
 @pytest.fixture(scope="module")
 def meshed(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Yield a stack of its own, with the previous version of Consul, while `caller` and two `store` run."""
+    """Yield a stack of its own, with the previous version of Consul, while `caller` and its stores run."""
     cluster.load_image(toolchain.consul_image("consul-previous-image"))
     stack = Stack(tmp_path_factory.mktemp("mesh"), kubeconfig=cluster.kubeconfig)
     settings = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")}
     settings |= {"namespace": NAMESPACE, "image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"}
-    stack.configure(with_mesh(settings, store=["caller"]))
-    with stack.updated(NAMESPACE), caller_and_store(mesh):
+    stack.configure(with_mesh(settings))
+    with stack.updated(NAMESPACE), caller_and_stores(mesh):
         yield stack
+
+
+def wait_for_stores(consul: Consul) -> None:
+    wait_for("two of each store", lambda: all(len(healthy_proxies(consul, store)) == 2 for store in STORES.values()))
 
 
 def callers_clients(scene: Scene) -> list[str]:
@@ -60,6 +80,25 @@ def client_frozen(scene: Scene) -> None:
         lambda: "caller" not in scene.consul.run(client, *services, stdin=scene.consul.token),
         150,
     )
+
+
+def sidecar_killed(scene: Scene, pod: str, container: str) -> None:
+    """Kill a container of a pod in the mesh, and wait until the pod is ready again."""
+    mesh = Consul(scene.cluster.kubeconfig, "mesh")
+
+    def restarts() -> int:
+        (found,) = mesh.objects("pods", f"--field-selector=metadata.name={pod}")
+        return sum(each["restartCount"] for each in found["status"]["initContainerStatuses"] if each["ready"])
+
+    before = restarts()
+    faults.kill(scene.cluster, mesh.namespace, pod, container)
+    wait_for("restart", lambda: restarts() > before)
+    mesh.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
+
+
+def registration_killed(scene: Scene) -> None:
+    for pod in ("caller", healthy_proxies(scene.consul, "store")[0]):
+        sidecar_killed(scene, pod, "consul-register")
 
 
 def clients_restarted(scene: Scene) -> None:
@@ -103,6 +142,7 @@ FAULTS: dict[str, Callable[[Scene], object]] = {
     "upgrade of Consul": lambda scene: scene.update(image=toolchain.CONSUL_IMAGE),
     "caller's client killed": lambda scene: killed(scene, *callers_clients(scene)),
     "caller's client frozen": client_frozen,
+    "sidecars that register killed": registration_killed,
     "each client restarted": clients_restarted,
     "leader killed": killed,
     "rotation of the certificates": rotated("certificates"),
@@ -123,16 +163,49 @@ def test_no_call_fails(fault: str, cluster: LocalKubernetes, meshed: Stack, mesh
     with no_call_fails(mesh):
         FAULTS[fault](Scene.now(cluster, meshed, consul()))
         consul().wait_healthy(seconds=180)
-        wait_for("two instances", lambda: len(healthy_proxies(consul(), "store")) == 2)
+        wait_for_stores(consul())
         # An Envoy that gets no updates would go on calling the old pods.
-        roll_out(mesh, "store")
+        roll_out(mesh)
+
+
+def test_a_killed_envoy_comes_back(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
+    consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
+    for pod in ("caller", *healthy_proxies(consul, "store")):
+        sidecar_killed(Scene.now(cluster, meshed, consul), pod, "consul-envoy")
+    wait_for_stores(consul)
+    wait_for("answer", lambda: mesh.run("caller", "curl", "--silent", "127.0.0.1:5432/health"))
+    with no_call_fails(mesh):
+        roll_out(mesh)
+
+
+def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
+    cluster: LocalKubernetes, meshed: Stack, mesh: Consul
+) -> None:
+    consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
+    (entry,) = entries_of("mesh.md")
+    entries = [*meshed.settings["configEntries"], entry | {"Name": "caller"}]
+    Scene.now(cluster, meshed, consul).update(configEntries=entries)
+    (own,), stores = (
+        [each["spec"]["nodeName"] for each in mesh.objects("pods", f"--selector=app={app}")]
+        for app in ("caller", "store")
+    )
+    node = next(each for each in stores if each != own and stores.count(each) == 1)
+    faults.cut(cluster, node)
+    try:
+        answers = Counter(mesh.run("caller", "sh", "-c", CALLS_FOR_40_SECONDS).split())
+    finally:
+        faults.heal(cluster, node)
+    consul.wait_healthy(seconds=180)
+    print(answers)
+    # Envoy tries the instance again after 30 s.
+    assert 0 < answers.total() - answers["200"] <= 4
 
 
 def test_no_call_fails_with_the_clients_of_a_daemon_set(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
     consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
     Scene.now(cluster, meshed, consul).update(clientKind="DaemonSet")
-    mesh.kubectl("rollout", "status", "deployment/store")
-    wait_for("two instances", lambda: len(healthy_proxies(consul, "store")) == 2)
+    mesh.kubectl("rollout", "status", "deployments")
+    wait_for_stores(consul)
     with no_call_fails(mesh):
         clients_restarted(Scene.now(cluster, meshed, consul))
-        roll_out(mesh, "store")
+        roll_out(mesh)

@@ -1,21 +1,30 @@
 """Pods in the service mesh, with a real Envoy, and a load on them."""
 
+import re
 from collections import Counter
 from collections.abc import Generator
 from contextlib import contextmanager
 from typing import Any
 
+import yaml
+
+from consul_cluster.monitoring.alerts import ENVOY_REFUSALS
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, restricted_namespace, running
+from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# Each call has a connection of its own, so each asks for an instance and shakes hands.
+# The Deployments that `caller` calls, by its ports. The protocol of the second is HTTP.
+STORES = {5432: "store", 5433: "http-store"}
+_ALL_STORES = f"--selector=app in ({','.join(STORES.values())})"
+
+# With TCP, each call has a connection of its own, so each asks for an instance and shakes hands.
 _CALL = """
-    echo $$ >/tmp/caller
-    exec curl --silent --rate 20/s --max-time 10 --write-out '%{stderr}%{http_code} %{errormsg}\\n' \
-        '127.0.0.1:5432/health?[1-1000000]' >/dev/null 2>/tmp/calls
+    echo $$ >>/tmp/callers
+    exec curl --silent --rate 10/s --max-time 10 --write-out '%{stderr}%{remote_port} %{http_code} %{errormsg}\\n' \
+        "127.0.0.1:$0/health?[1-1000000]" >/dev/null 2>"/tmp/calls-$0"
 """
 
 
@@ -25,15 +34,24 @@ def prepare(cluster: LocalKubernetes) -> Consul:
     return restricted_namespace(cluster.kubeconfig, "mesh")
 
 
-def with_mesh(settings: dict[str, Any], **intentions: list[str]) -> dict[str, Any]:
+def with_mesh(settings: dict[str, Any], *entries: dict[str, Any], **intentions: list[str]) -> dict[str, Any]:
     """Return settings with which the pods of the namespace of `prepare` may join the mesh."""
     return settings | {
         "clientNamespaces": [*settings.get("clientNamespaces", []), "mesh"],
         "registerPods": True,
         "meshNamespaces": ["mesh"],
         "envoyImage": toolchain.ENVOY_IMAGE,
-        "intentions": intentions,
+        "intentions": {store: ["caller"] for store in STORES.values()} | intentions,
+        "configEntries": [{"Kind": "service-defaults", "Name": "http-store", "Protocol": "http"}, *entries],
     }
+
+
+def entries_of(page: str) -> list[dict[str, Any]]:
+    """Return the example of `configEntries` on a page of the manual."""
+    (example,) = re.findall(
+        "consul-cluster:configEntries:(.*?)```", (PROJECT_DIR / "docs" / page).read_text(), re.DOTALL
+    )
+    return yaml.safe_load(example)
 
 
 def healthy_proxies(consul: Consul, service: str) -> list[str]:
@@ -41,38 +59,55 @@ def healthy_proxies(consul: Consul, service: str) -> list[str]:
     return sorted(each["Service"]["Meta"]["pod-name"] for each in instances(consul, f"{service}-sidecar-proxy"))
 
 
-def roll_out(namespace: Consul, name: str) -> None:
-    """Replace the pods of a Deployment, and wait until the old ones have ended."""
-    old = [f"pod/{each['metadata']['name']}" for each in namespace.objects("pods", f"--selector=app={name}")]
-    namespace.kubectl("rollout", "restart", f"deployment/{name}")
-    namespace.kubectl("rollout", "status", f"deployment/{name}", timeout=300)
+def refusals(namespace: Consul, pod: str) -> dict[str, int]:
+    """Return the metrics of a pod's Envoy that the alert about refused configurations uses, by their names."""
+    metrics = namespace.run(pod, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
+    found = Counter[str]()
+    for name, count in re.findall(f"^({ENVOY_REFUSALS}){{.*consul_source_service=.* ([0-9]+)$", metrics, re.MULTILINE):
+        found[name] += int(count)
+    return dict(found)
+
+
+def roll_out(namespace: Consul) -> None:
+    """Replace the pods of the stores, and wait until the old ones have ended."""
+    old = [f"pod/{each['metadata']['name']}" for each in namespace.objects("pods", _ALL_STORES)]
+    namespace.kubectl("rollout", "restart", "deployment", *STORES.values())
+    namespace.kubectl("rollout", "status", "deployment", *STORES.values(), timeout=300)
     namespace.kubectl("wait", "--for=delete", "--timeout=100s", *old)
 
 
 @contextmanager
-def caller_and_store(namespace: Consul, replicas: int = 2) -> Generator[None]:
-    """Run the pod `caller`, which finds the instances of the Deployment `store` at its port 5432."""
-    store = workload("Deployment", application("store", port="8080", check="/health", mesh="true"))
-    store["spec"]["replicas"] = replicas
-    with running(namespace, account("store"), store, account("caller"), application("caller", IDLE, mesh="store:5432")):
-        namespace.kubectl("rollout", "status", "deployment/store")
+def caller_and_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
+    """Run the Deployments of STORES, and the pod `caller`, which has them as its upstreams."""
+    stores = [
+        workload("Deployment", application(name, port="8080", check="/health", mesh="true")) for name in STORES.values()
+    ]
+    for store in stores:
+        store["spec"]["replicas"] = replicas
+    caller = application("caller", IDLE, mesh=",".join(f"{name}:{port}" for port, name in STORES.items()))
+    with running(namespace, *map(account, ("caller", *STORES.values())), *stores, caller):
+        namespace.kubectl("rollout", "status", "deployment", *STORES.values())
         yield
 
 
 @contextmanager
 def no_call_fails(namespace: Consul) -> Generator[None]:
-    """Let `caller` call `store` 20 times a second in the block."""
+    """Let `caller` call each store 10 times a second in the block."""
 
     def answers() -> Counter[str]:
-        return Counter(line.strip() for line in namespace.run("caller", "cat", "/tmp/calls").split("\n")[:-1])  # noqa: S108
+        files = (namespace.run("caller", "cat", f"/tmp/calls-{port}") for port in STORES)  # noqa: S108
+        return Counter(line.strip() for file in files for line in file.split("\n")[:-1])
 
-    namespace.run("caller", "sh", "-c", 'rm -f /tmp/calls; sh -c "$0" >/dev/null 2>&1 &', _CALL)
+    namespace.run("caller", "sh", "-c", "rm -f /tmp/call*")
+    for port in STORES:
+        namespace.run("caller", "sh", "-c", 'sh -c "$0" "$1" >/dev/null 2>&1 &', _CALL, str(port))
     try:
-        wait_for("first calls", answers)
+        wait_for("first calls", lambda: len(answers()) >= len(STORES))
         yield
         made = answers().total()
         wait_for("last calls", lambda: answers().total() > made + 20)
     finally:
-        namespace.run("caller", "sh", "-c", "kill $(cat /tmp/caller)")
+        namespace.run("caller", "sh", "-c", "kill $(cat /tmp/callers)")
     print(found := answers())
-    assert found.keys() == {"200"}, found
+    assert found.keys() == {f"{port} 200" for port in STORES}, found
+    assert {*refusals(namespace, "caller").values()} == {0}
