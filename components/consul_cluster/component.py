@@ -158,8 +158,8 @@ def _warnings(settings: Settings, update: Update, given: Mapping[int, GivenCa], 
     yield from unknown_service_warnings(settings)
     if update.left_mesh:
         yield (
-            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of running pods open, and new "
-            "pods cannot join the mesh. Take all workloads out of it first: docs/mesh.md, Leave the mesh"
+            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there. "
+            "If there still are such pods, see docs/mesh.md, Leave the mesh"
         )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

@@ -52,7 +52,7 @@ def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
         yield namespace
     namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
     stack.configure(before)
-    assert "meshNamespaces loses mesh: the ports of running pods open" in stack.up()
+    assert "meshNamespaces loses mesh: the ports" in stack.up()
     assert namespace.objects("networkpolicies") == []
 
 

@@ -5,6 +5,7 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -82,17 +83,17 @@ def client_frozen(scene: Scene) -> None:
     )
 
 
-def sidecar_killed(scene: Scene, pod: str, container: str) -> None:
-    """Kill a container of a pod in the mesh, and wait until the pod is ready again."""
+def sidecar_killed(scene: Scene, pod: str, prefix: str) -> None:
+    """Kill the sidecar whose name begins with `prefix`, and wait until its pod is ready again."""
     mesh = Consul(scene.cluster.kubeconfig, "mesh")
 
-    def restarts() -> int:
+    def status() -> dict[str, Any]:
         (found,) = mesh.objects("pods", f"--field-selector=metadata.name={pod}")
-        return sum(each["restartCount"] for each in found["status"]["initContainerStatuses"] if each["ready"])
+        return next(each for each in found["status"]["initContainerStatuses"] if each["name"].startswith(prefix))
 
-    before = restarts()
-    faults.kill(scene.cluster, mesh.namespace, pod, container)
-    wait_for("restart", lambda: restarts() > before)
+    before = status()
+    faults.kill(scene.cluster, mesh.namespace, pod, before["name"])
+    wait_for("restart", lambda: (after := status())["restartCount"] > before["restartCount"] and after["ready"])
     mesh.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
 
 
@@ -189,7 +190,7 @@ def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
         [each["spec"]["nodeName"] for each in mesh.objects("pods", f"--selector=app={app}")]
         for app in ("caller", "store")
     )
-    node = next(each for each in stores if each != own and stores.count(each) == 1)
+    node = next(each for each in stores if each != own)
     faults.cut(cluster, node)
     try:
         answers = Counter(mesh.run("caller", "sh", "-c", CALLS_FOR_40_SECONDS).split())

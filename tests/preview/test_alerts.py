@@ -23,7 +23,7 @@ from tools import toolchain
 RECORDINGS = Path(__file__).parent / "recordings"
 SETTINGS: dict[str, Any] = {"environment": "development", "storage_nodes": ("node-1", "node-2", "node-3")}
 
-MESH: dict[str, Any] = {"client_namespaces": ("mesh",), "mesh_namespaces": ("mesh",), "register_pods": True}
+MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
 
 # The clock of promtool begins at 1970-01-01T00:00:00Z.
 CA_EXPIRY = "1980-01-01T00:00:00Z"
@@ -87,7 +87,7 @@ class Recording:
         content = yaml.safe_load((RECORDINGS / f"{name}.yaml").read_text())
         self.interval: str = content["interval"]
         self.series: list[dict[str, str]] = content["input_series"]
-        (namespace,) = set(re.findall(r'namespace="([^"]+)"', str(self.series)))
+        (namespace,) = set(re.findall(r'namespace="([^"]+)"', str(self.series))) - {*MESH["mesh_namespaces"]}
         self.naming = Naming("consul", namespace)
         self.rules = alert_rules(self.naming, Settings.model_validate(SETTINGS | settings), ca_expiry)
 

@@ -63,7 +63,7 @@ def refusals(namespace: Consul, pod: str) -> dict[str, int]:
     """Return the metrics of a pod's Envoy that the alert about refused configurations uses, by their names."""
     metrics = namespace.run(pod, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
     found = Counter[str]()
-    for name, count in re.findall(f"^({ENVOY_REFUSALS}){{.*consul_source_service=.* ([0-9]+)$", metrics, re.MULTILINE):
+    for name, count in re.findall(f"^({ENVOY_REFUSALS}){{.* ([0-9]+)$", metrics, re.MULTILINE):
         found[name] += int(count)
     return dict(found)
 
@@ -82,8 +82,11 @@ def caller_and_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
     stores = [
         workload("Deployment", application(name, port="8080", check="/health", mesh="true")) for name in STORES.values()
     ]
-    for store in stores:
-        store["spec"]["replicas"] = replicas
+    spread = {"topologyKey": "kubernetes.io/hostname", "maxSkew": 1, "whenUnsatisfiable": "DoNotSchedule"}
+    for spec in (store["spec"] for store in stores):
+        spec["replicas"] = replicas
+        own = {"labelSelector": spec["selector"], "matchLabelKeys": ["pod-template-hash"]}
+        spec["template"]["spec"]["topologySpreadConstraints"] = [spread | own]
     caller = application("caller", IDLE, mesh=",".join(f"{name}:{port}" for port, name in STORES.items()))
     with running(namespace, *map(account, ("caller", *STORES.values())), *stores, caller):
         namespace.kubectl("rollout", "status", "deployment", *STORES.values())

@@ -132,9 +132,9 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
         f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
     )
-    upstreams = _parts("variables.mesh.replace('\\n', ',').split(',')")
+    upstreams = _trimmed("variables.mesh.replace('\\n', ',').split(',')")
     port = "item.split(':')[1].trim()"
-    # Envoy would check itself, and find a dead application healthy.
+    # A check of Envoy's own ports would pass although the application is dead.
     checked = "(variables.check.trim().split('/')[0] + ':').split(':')[1]"
     yield _annotation(
         "check",
@@ -153,7 +153,7 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
         f"true, false, or at most {_MOST_UPSTREAMS} different services that the pod calls, each with its own port at "
         f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
-        f"or that of {PORT}. A service is not {AGENT} or NAME-sidecar-proxy",
+        f"or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
     yield _validation(
@@ -184,11 +184,11 @@ def warnings() -> Iterator[Validation]:
 
 def _items(name: str) -> str:
     """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
-    return _parts(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
+    return _trimmed(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
 
 
-def _parts(parts: str) -> str:
-    """Return the expression for a list of texts without the spaces around them, and without empty ones."""
+def _trimmed(parts: str) -> str:
+    """Return the expression for a list with each string trimmed, and without empty strings."""
     return f"{parts}.map(part, part.trim()).filter(part, part != '')"
 
 

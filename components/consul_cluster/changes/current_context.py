@@ -1,4 +1,4 @@
-"""Ask kubectl's current context while the program runs, for what the provider does not tell."""
+"""Run kubectl in its current context, for what the Kubernetes provider cannot do."""
 
 import shutil
 import subprocess

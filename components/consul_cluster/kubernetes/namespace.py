@@ -64,7 +64,7 @@ def create_namespace(naming: Naming, settings: Settings, update: Update, opts: p
 
 
 def ensure_namespace(name: str, namespace: str, settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
-    """Create a namespace of others as the resource `name`, unless the stack may not create namespaces. Return its name.
+    """Create a namespace for the pods of others, unless `create_namespace` is false. Return its name.
 
     It may exist already, and it has the objects of others. So the stack neither changes nor deletes it.
     """

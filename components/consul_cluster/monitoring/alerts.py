@@ -206,12 +206,12 @@ def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
     yield _alert(
         naming,
         "ConsulEnvoyRefusedConfiguration",
-        f"count by (consul_source_service) ({refusals} > 0)",
+        f"count by (pod) ({refusals} > 0)",
         minutes=5,
         severity="warning",
-        summary="an Envoy of {{ $labels.consul_source_service }} has refused a change, and may use old intentions",
-        action="Look for `rejected` in the log of the pods' container consul-envoy. Correct configEntries or "
-        "envoyImage, and replace the pods.",
+        summary="the Envoy of the pod {{ $labels.pod }} has refused a configuration, and may use old intentions",
+        action="Look for `rejected` in the log of the pod's container consul-envoy. Correct configEntries or "
+        "envoyImage, and replace the pod.",
         page="docs/reference/proxy/envoy",
     )
 

@@ -29,8 +29,8 @@ class MeshSettings(Topic):
             allowed="a list of namespaces that are in clientNamespaces; no entry twice; needs aclEnabled, "
             "and registerPods or serviceLogins",
             change=Change(
-                "in place, for pods that are created afterwards; removing an entry opens the ports of its running "
-                "pods, and refuses new ones with the annotation"
+                "in place, for pods that are created afterwards; removing an entry opens the ports of its pods, and "
+                "with `registerPods` Kubernetes refuses new pods with the annotation"
             ),
         ),
     ] = ()

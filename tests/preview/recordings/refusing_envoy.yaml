@@ -1,9 +1,9 @@
-# Not a recording: an Envoy refuses a listener after 10 minutes. tests/e2e/test_mesh.py checks the metric's name and labels.
+# Not a recording: an Envoy refuses a listener after 10 minutes. tests/e2e/test_mesh.py checks the metric's name.
 interval: 1m
 input_series:
-  - series: envoy_listener_manager_lds_update_rejected{namespace="mesh", pod="db-1", consul_source_service="db"}
+  - series: envoy_listener_manager_lds_update_rejected{namespace="shop", pod="db-1"}
     values: 0x9 1x20
-  - series: envoy_cluster_manager_cds_update_rejected{namespace="mesh", pod="db-1", consul_source_service="db"}
+  - series: envoy_cluster_manager_cds_update_rejected{namespace="shop", pod="db-1"}
     values: 0x30
   - series: consul_server_isLeader{namespace="mesh", pod="consul-0"}
     values: 1x30
