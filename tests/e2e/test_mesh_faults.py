@@ -137,6 +137,9 @@ def servers_away(scene: Scene) -> None:
     with scene.consul.cordoned(scene.consul.nodes()):
         scene.consul.kubectl("delete", "pod", *server_names(3), "--force", "--grace-period=0")
         time.sleep(600)
+    scene.consul.wait_healthy(seconds=180)
+    # The longest pause before a client subscribes to its upstreams again: docs/mesh.md, Faults of Consul.
+    time.sleep(120)
 
 
 FAULTS: dict[str, Callable[[Scene], object]] = {

@@ -65,7 +65,7 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
     ),
     (
         "refusing_envoy",
-        {"server_replicas": 1, "client_replicas": 0} | MESH,
+        {"server_replicas": 1, "client_replicas": 1} | MESH,
         {9: set(), 20: {"ConsulEnvoyRefusedConfiguration warning"}},
     ),
     (

@@ -9,3 +9,5 @@ input_series:
     values: 1x30
   - series: up{namespace="mesh", pod="consul-0"}
     values: 1x30
+  - series: up{namespace="mesh", pod="consul-client-0"}
+    values: 1x30
