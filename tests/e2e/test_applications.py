@@ -48,7 +48,7 @@ def test_the_application_of_the_readme_is_gone_before_it_stops(apps: Consul, con
 def test_tags_metadata_ports_and_a_grpc_check(apps: Consul, consul: Consul) -> None:
     rule = 'traefik.http.routers.a.rule=Host(`a.example`, "b.example")'
     named = application(
-        "named", port="http=80, admin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
+        "named", port="http=80,\nadmin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
     )
     named["spec"]["shareProcessNamespace"] = True
     # An agent is the only gRPC server in the image. It has no health service, and says so by gRPC.

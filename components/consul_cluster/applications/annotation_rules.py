@@ -75,7 +75,7 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validatio
             f"size(variables.{name}) <= {_MOST_CHARACTERS} && !variables.{name}.matches({json.dumps(_INVISIBLE)})",
             f"at most {_MOST_CHARACTERS} characters, and no invisible ones, such as a no-break space",
         )
-    ports, pairs = _items("port"), _items("meta")
+    ports, pairs = _plain_items("port"), _items("meta")
     single = _matches("variables.port.trim()", _NUMBER)
     named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')})"
     same = "[0, 1].exists(side, item.split('=')[side].trim() == other.split('=')[side].trim())"
@@ -132,7 +132,7 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
         f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
     )
-    upstreams = _trimmed("variables.mesh.replace('\\n', ',').split(',')")
+    upstreams = _plain_items("mesh")
     port = "item.split(':')[1].trim()"
     # A check of Envoy's own ports would pass although the application is dead.
     checked = "(variables.check.trim().split('/')[0] + ':').split(':')[1]"
@@ -185,6 +185,11 @@ def warnings() -> Iterator[Validation]:
 def _items(name: str) -> str:
     """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
     return _trimmed(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
+
+
+def _plain_items(name: str) -> str:
+    """Return the expression for an annotation's parts between commas and line breaks."""
+    return _trimmed(f"variables.{name}.replace('\\n', ',').split(',')")
 
 
 def _trimmed(parts: str) -> str:

@@ -21,11 +21,17 @@ function list(text, items,    i, parts, total, count) {
     return count + 0
 }
 
+# The same for items that contain no comma: both commas and line breaks separate them.
+function plain_list(text, items) {
+    gsub(/\n/, ",", text)
+    return list(text, items)
+}
+
 function key(item) { return trimmed(substr(item, 1, index(item, "=") - 1)) }
 function value(item) { return trimmed(substr(item, index(item, "=") + 1)) }
 
 function first_port(    ports) {
-    list(ENVIRON["PORT"], ports)
+    plain_list(ENVIRON["PORT"], ports)
     return value(ports[1])
 }
 

@@ -22,12 +22,10 @@ function print_closed(owner) {
 }
 
 # Print Envoy's registration. It is as healthy as the instance. With IPv6, Consul's default for both addresses is ::1.
-function print_proxy(    text, items, count, i, parts) {
+function print_proxy(    items, count, i, parts) {
     printf ",\"Connect\":{\"SidecarService\":{\"Port\":%s,", ENVIRON["MESH_PORT"]
     printf "\"Proxy\":{\"LocalServiceAddress\":\"127.0.0.1\",\"Upstreams\":["
-    text = ENVIRON["MESH"]
-    gsub(/\n/, ",", text)
-    count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : list(text, items)
+    count = tolower(trimmed(ENVIRON["MESH"])) ~ /^(true|false)$/ ? 0 : plain_list(ENVIRON["MESH"], items)
     for (i = 1; i <= count; i++) {
         split(items[i], parts, ":")
         printf "%s{\"DestinationName\":%s,", (i > 1 ? "," : ""), quoted(trimmed(parts[1]))
@@ -44,7 +42,7 @@ BEGIN {
     id = ENVIRON["INSTANCE"]
     printf "{\"ID\":%s,\"Name\":%s,\"Address\":%s", quoted(id), quoted(ENVIRON["SERVICE"]), quoted(ENVIRON["POD_IP"])
 
-    n = list(ENVIRON["PORT"], ports)
+    n = plain_list(ENVIRON["PORT"], ports)
     if (index(ports[1], "=")) {
         printf ",\"Ports\":[{\"Name\":%s,\"Port\":%s,\"Default\":true}", quoted(key(ports[1])), value(ports[1])
         for (j = 2; j <= n; j++) printf ",{\"Name\":%s,\"Port\":%s}", quoted(key(ports[j])), value(ports[j])

@@ -36,7 +36,7 @@ def test_the_end_of_a_yaml_block_keeps_the_commas(end: str) -> None:
     assert definition(TAGS=f"a, b{end}")["Tags"] == ["a", "b"]
 
 
-@given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS)
+@given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS | st.just(",\n"))
 def test_the_first_port_is_the_default(ports: dict[str, int], separator: str) -> None:
     found = definition(PORT=separator.join(f"{name}={port}" for name, port in ports.items()))
     first, *others = ({"Name": name, "Port": port} for name, port in ports.items())
