@@ -12,7 +12,7 @@ def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
     try:
         result = subprocess.run(command, input=stdin, capture_output=True, text=True, check=False, timeout=seconds)
     except subprocess.TimeoutExpired:
-        raise TimeoutError("kubectl did not answer in time") from None
+        raise TimeoutError(f"kubectl did not answer within {seconds:.0f} s") from None
     if result.returncode:
         raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
     return result.stdout

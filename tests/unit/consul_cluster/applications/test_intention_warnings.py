@@ -80,7 +80,7 @@ def test_the_search_ends_when_all_are_found(calls: Path) -> None:
 
 @pytest.mark.parametrize(
     ("program", "reason"),
-    [("echo no context >&2; exit 1", "kubectl failed: no context"), ("exec /bin/sleep 30", "did not answer in time")],
+    [("echo no context >&2; exit 1", "kubectl failed: no context"), ("exec /bin/sleep 30", "not answer within 1 s")],
 )
 def test_without_a_cluster_there_is_one_warning(
     calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
