@@ -118,8 +118,7 @@ def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> 
 def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, consul: Consul, protocol: str) -> None:
     def write(**more: object) -> None:
         entry = {"Kind": "service-defaults", "Name": "odd", "Protocol": protocol, **more}
-        command = "CONSUL_HTTP_TOKEN_FILE=/consul/acl/management-token consul config write -"
-        consul.run("consul-0", "sh", "-c", command, stdin=json.dumps(entry))
+        consul.consul("config", "write", "-", stdin=json.dumps(entry))
 
     write()
     with running(mesh, account("odd"), application("odd", port="8080", mesh="odd:5432")):

@@ -122,8 +122,7 @@ def mesh_ca_rotated(scene: Scene) -> None:
     old = json.loads(scene.consul.run(*roots))["ActiveRootID"]
     config = json.loads(scene.consul.consul("connect", "ca", "get-config"))
     config["Config"] |= {"PrivateKeyType": "ec", "PrivateKeyBits": 384}
-    command = "CONSUL_HTTP_TOKEN_FILE=/consul/acl/management-token consul connect ca set-config -config-file=/dev/stdin"
-    scene.consul.run("consul-0", "sh", "-c", command, stdin=json.dumps(config))
+    scene.consul.consul("connect", "ca", "set-config", "-config-file=/dev/stdin", stdin=json.dumps(config))
     wait_for("another root", lambda: json.loads(scene.consul.run(*roots))["ActiveRootID"] != old)
 
 

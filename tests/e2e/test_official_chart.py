@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.applications import account
+from tests.support.applications import account, tried
 from tests.support.chart_values import chart_values
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, pod, running
@@ -215,8 +215,7 @@ def test_the_selector_in_the_values_gives_no_service_account_a_token(installed: 
 
 def test_the_policy_keeps_the_controllers_name_to_the_charts_namespace(chart: Chart, consul: Consul) -> None:
     def refused(namespace: Consul, manifest: dict[str, Any]) -> bool:
-        arguments = ("create", "--dry-run=server", "--filename=-")
-        return "are reserved" in namespace.kubectl(*arguments, stdin=json.dumps(manifest), check=False)
+        return "are reserved" in tried(namespace, manifest, name=manifest["metadata"]["name"])
 
     policy = ("--filename", str(PROJECT_DIR / "examples" / "official-chart" / "reserved-names.yaml"))
     consul.kubectl("apply", *policy)

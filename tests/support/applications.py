@@ -50,9 +50,9 @@ def workload(kind: str, of: dict[str, Any]) -> dict[str, Any]:
     return made | {"apiVersion": "apps/v1", "spec": {"template": template, "selector": selector}}
 
 
-def tried(namespace: Consul, manifest: dict[str, Any], *options: str) -> str:
-    """Return what Kubernetes says to an object, which it does not store."""
-    manifest["metadata"] = manifest["metadata"] | {"name": "tried"}
+def tried(namespace: Consul, manifest: dict[str, Any], *options: str, name: str = "tried") -> str:
+    """Return what Kubernetes says to an object with this name, which it does not store."""
+    manifest["metadata"] = manifest["metadata"] | {"name": name}
     options = ("--dry-run=server", "--filename=-", *options)
     return namespace.kubectl("create", *options, stdin=json.dumps(manifest), check=False)
 

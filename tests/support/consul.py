@@ -133,10 +133,10 @@ class Consul:
         interactive = ["--stdin"] if stdin is not None else []
         return self.kubectl("exec", *interactive, pod, "--", *command, check=check, stdin=stdin)
 
-    def consul(self, *arguments: str, pod: str = "consul-0", check: bool = True) -> str:
+    def consul(self, *arguments: str, pod: str = "consul-0", check: bool = True, stdin: str = "") -> str:
         """Run a consul command in a pod with the management token, and return what it prints."""
-        command = 'unset CONSUL_HTTP_TOKEN_FILE; CONSUL_HTTP_TOKEN=$(cat) exec consul "$@"'
-        return self.run(pod, "sh", "-c", command, "consul", *arguments, check=check, stdin=self.token)
+        command = 'unset CONSUL_HTTP_TOKEN_FILE; read -r token; CONSUL_HTTP_TOKEN=$token exec consul "$@"'
+        return self.run(pod, "sh", "-c", command, "consul", *arguments, check=check, stdin=f"{self.token}\n{stdin}")
 
     def members(self, pod: str = "consul-0") -> list[Member]:
         """Return all members that an agent knows, dead ones included. The command uses the pod's own token."""
