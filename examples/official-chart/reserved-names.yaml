@@ -13,8 +13,8 @@ spec:
   validations:
     # For Consul, this annotation replaces the name. The prefix is `global.name` in values.yaml.
     - expression: >-
-        [object.metadata.name, object.metadata.?annotations[?'consul.hashicorp.com/service-name'].orValue('')]
-        .all(name, !string(name).startsWith('consul-gateways-'))
+        [string(object.metadata.name), string(object.metadata.?annotations[?'consul.hashicorp.com/service-name'].orValue(''))]
+        .all(name, !name.startsWith('consul-gateways-'))
       message: names that begin with consul-gateways- are reserved for Consul's chart; choose another name
 ---
 apiVersion: admissionregistration.k8s.io/v1
