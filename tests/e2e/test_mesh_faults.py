@@ -58,6 +58,11 @@ def meshed(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.Temp
         yield stack
 
 
+def consul_of(stack: Stack) -> Consul:
+    """Return the cluster with its current token, which a rotation replaces."""
+    return Consul(stack.kubeconfig, NAMESPACE, stack.outputs()["managementToken"])
+
+
 def wait_for_stores(consul: Consul) -> None:
     wait_for("two of each store", lambda: all(len(healthy_proxies(consul, store)) == 2 for store in STORES.values()))
 
@@ -83,23 +88,23 @@ def client_frozen(scene: Scene) -> None:
     )
 
 
-def sidecar_killed(scene: Scene, pod: str, prefix: str) -> None:
+def sidecar_killed(cluster: LocalKubernetes, pod: str, prefix: str) -> None:
     """Kill the sidecar whose name begins with `prefix`, and wait until its pod is ready again."""
-    mesh = Consul(scene.cluster.kubeconfig, "mesh")
+    mesh = Consul(cluster.kubeconfig, "mesh")
 
     def status() -> dict[str, Any]:
         (found,) = mesh.objects("pods", f"--field-selector=metadata.name={pod}")
         return next(each for each in found["status"]["initContainerStatuses"] if each["name"].startswith(prefix))
 
     before = status()
-    faults.kill(scene.cluster, mesh.namespace, pod, before["name"])
+    faults.kill(cluster, mesh.namespace, pod, before["name"])
     wait_for("restart", lambda: (after := status())["restartCount"] > before["restartCount"] and after["ready"])
     mesh.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
 
 
 def registration_killed(scene: Scene) -> None:
     for pod in ("caller", healthy_proxies(scene.consul, "store")[0]):
-        sidecar_killed(scene, pod, "consul-register")
+        sidecar_killed(scene.cluster, pod, "consul-register")
 
 
 def clients_restarted(scene: Scene) -> None:
@@ -160,21 +165,18 @@ FAULTS: dict[str, Callable[[Scene], object]] = {
 
 @pytest.mark.parametrize("fault", FAULTS)
 def test_no_call_fails(fault: str, cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
-    def consul() -> Consul:
-        return Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
-
     with no_call_fails(mesh):
-        FAULTS[fault](Scene.now(cluster, meshed, consul()))
-        consul().wait_healthy(seconds=180)
-        wait_for_stores(consul())
+        FAULTS[fault](Scene.now(cluster, meshed, consul_of(meshed)))
+        consul_of(meshed).wait_healthy(seconds=180)
+        wait_for_stores(consul_of(meshed))
         # An Envoy that gets no updates would go on calling the old pods.
         roll_out(mesh)
 
 
 def test_a_killed_envoy_comes_back(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
-    consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
+    consul = consul_of(meshed)
     for pod in ("caller", *healthy_proxies(consul, "store")):
-        sidecar_killed(Scene.now(cluster, meshed, consul), pod, "consul-envoy")
+        sidecar_killed(cluster, pod, "consul-envoy")
     wait_for_stores(consul)
     wait_for("answer", lambda: mesh.run("caller", "curl", "--silent", "127.0.0.1:5432/health"))
     with no_call_fails(mesh):
@@ -184,7 +186,7 @@ def test_a_killed_envoy_comes_back(cluster: LocalKubernetes, meshed: Stack, mesh
 def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
     cluster: LocalKubernetes, meshed: Stack, mesh: Consul
 ) -> None:
-    consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
+    consul = consul_of(meshed)
     (entry,) = entries_of("mesh.md")
     entries = [*meshed.settings["configEntries"], entry | {"Name": "caller"}]
     Scene.now(cluster, meshed, consul).update(configEntries=entries)
@@ -205,7 +207,7 @@ def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
 
 
 def test_no_call_fails_with_the_clients_of_a_daemon_set(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
-    consul = Consul(cluster.kubeconfig, NAMESPACE, meshed.outputs()["managementToken"])
+    consul = consul_of(meshed)
     Scene.now(cluster, meshed, consul).update(clientKind="DaemonSet")
     mesh.kubectl("rollout", "status", "deployments")
     wait_for_stores(consul)
