@@ -1,19 +1,10 @@
 """The script that writes config entries, in the shell of Consul's image, against a real Consul with ACLs."""
 
-import json
-import os
-import socket
-import ssl
-import subprocess
 from collections.abc import Iterator
-from contextlib import ExitStack
-from dataclasses import dataclass
 from pathlib import Path
 from random import Random
 from typing import Any
-from uuid import uuid4
 
-import httpx
 import pytest
 import yaml
 
@@ -22,7 +13,7 @@ from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.settings.mesh_rule_settings import KINDS
-from tests.support.consul import wait_for
+from tests.support.dev_agent import DevAgent, dev_agent, free_ports
 from tests.support.parsed_settings import parse
 from tests.support.scripts import write_program
 from tests.support.settings import as_config
@@ -30,7 +21,6 @@ from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 
 SCRIPT = "set -u\n" + read_script(SCRIPTS / "management_token.sh", SCRIPTS / "apply_entries.sh")
-TOKEN = str(uuid4())
 
 Entry = dict[str, Any]
 
@@ -61,17 +51,8 @@ def by_path(name: str) -> Entry:
 CANARY = splitter("api", {"Service": "api"}, {"Service": "next"})
 
 
-def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
-
-
-@dataclass(frozen=True)
-class Agent:
-    """A Consul that stands for the cluster, and a folder with what the Job's pod has."""
-
-    api: httpx.Client
-    folder: Path
+class Agent(DevAgent):
+    """A Consul with config entries."""
 
     def apply(self, *entries: Entry, **others: Any) -> tuple[int, str]:
         """Return the exit code and the output of the script for these settings."""
@@ -81,19 +62,7 @@ class Agent:
         ports = "-server-port={} -serf-lan-port={}".format(*free_ports(2))
         text = f'[ "$1" != agent ] || set -- "$@" {ports}\nexec {toolchain.binary("consul")} "$@"'
         write_program(self.folder / "bin", "consul", text)
-        environment = entries_environment(settings) | {
-            "PATH": f"{self.folder / 'bin'}:{os.environ['PATH']}",
-            "TMPDIR": str(self.folder / "tmp"),
-            "ENTRIES": str(self.folder / "entries"),
-            "MANAGEMENT_DIR": str(self.folder / "management"),
-            "CONSUL_HTTP_ADDR": str(self.api.base_url).removesuffix("/v1/"),
-            "CONSUL_CACERT": ssl.get_default_verify_paths().cafile,
-        }
-        command = [self.folder / "bin" / "sh", "-c", SCRIPT]
-        result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=50)
-        assert (result.stderr, [*(self.folder / "tmp").iterdir()]) == ("", [])
-        assert TOKEN not in result.stdout
-        return result.returncode, result.stdout
+        return self.run(SCRIPT, entries_environment(settings) | {"ENTRIES": str(self.folder / "entries")})
 
     def applied(self, *entries: Entry, **others: Any) -> dict[str, Entry]:
         """Run the script, which must succeed, and return Consul's entries."""
@@ -124,32 +93,8 @@ class Agent:
 
 @pytest.fixture
 def agent(tmp_path: Path) -> Iterator[Agent]:
-    for name in ("bin", "tmp", "management"):
-        (tmp_path / name).mkdir()
-    (tmp_path / "management" / "token").write_text(TOKEN)
-    subprocess.run([toolchain.binary("busybox"), "--install", "-s", tmp_path / "bin"], check=True)
-    ports = dict(zip(("http", "server", "serf_lan"), free_ports(3), strict=True))
-    config = {
-        "ports": ports | dict.fromkeys(("dns", "grpc", "grpc_tls", "serf_wan"), -1),
-        "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN}},
-        "disable_update_check": True,
-    }
-    (tmp_path / "agent.json").write_text(json.dumps(config))
-    command = [toolchain.binary("consul"), "agent", "-dev", f"-config-file={tmp_path / 'agent.json'}"]
-    api = httpx.Client(base_url=f"http://127.0.0.1:{ports['http']}/v1/", headers={"X-Consul-Token": TOKEN})
-
-    def is_ready() -> bool:
-        try:
-            return api.delete("config/service-intentions/none").is_success
-        except httpx.TransportError:
-            return False
-
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process, api:
-        try:
-            wait_for("leader", is_ready)
-            yield Agent(api, tmp_path)
-        finally:
-            process.kill()
+    with dev_agent(tmp_path) as running:
+        yield Agent(**vars(running))
 
 
 def test_intentions_follow_the_setting(agent: Agent) -> None:

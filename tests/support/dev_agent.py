@@ -1,0 +1,85 @@
+"""A real Consul with ACLs on this machine, for scripts that run in the shell of Consul's image."""
+
+import json
+import os
+import socket
+import ssl
+import subprocess
+from collections.abc import Generator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from uuid import uuid4
+
+import httpx
+
+from tests.support.consul import wait_for
+from tools import toolchain
+
+TOKEN = str(uuid4())
+
+
+def free_ports(count: int) -> list[int]:
+    with ExitStack() as stack:
+        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+
+
+@dataclass(frozen=True)
+class DevAgent:
+    """A Consul that stands for the cluster, and a folder with what a Job's pod has."""
+
+    api: httpx.Client
+    folder: Path
+    process: subprocess.Popen[bytes]
+
+    @property
+    def shell(self) -> Path:
+        return self.folder / "bin" / "sh"
+
+    @property
+    def environment(self) -> dict[str, str]:
+        return {
+            "PATH": f"{self.folder / 'bin'}:{toolchain.binary('consul').parent}:{os.environ['PATH']}",
+            "TMPDIR": str(self.folder / "tmp"),
+            "MANAGEMENT_DIR": str(self.folder / "management"),
+            "CONSUL_HTTP_ADDR": str(self.api.base_url).removesuffix("/v1/"),
+            "CONSUL_CACERT": str(ssl.get_default_verify_paths().cafile),
+        }
+
+    def run(self, script: str, environment: dict[str, str]) -> tuple[int, str]:
+        """Return the exit code and the output of a script, which must leave no file and show no token."""
+        command, variables = [self.shell, "-c", script], environment | self.environment
+        result = subprocess.run(command, env=variables, capture_output=True, text=True, check=False, timeout=50)
+        assert (result.stderr, [*(self.folder / "tmp").iterdir()]) == ("", [])
+        assert TOKEN not in result.stdout
+        return result.returncode, result.stdout
+
+
+@contextmanager
+def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
+    for name in ("bin", "tmp", "management"):
+        (folder / name).mkdir(parents=True)
+    (folder / "management" / "token").write_text(TOKEN)
+    subprocess.run([toolchain.binary("busybox"), "--install", "-s", folder / "bin"], check=True)
+    ports = dict(zip(("http", "server", "serf_lan", "grpc_tls"), free_ports(4), strict=True))
+    config = {
+        "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),
+        "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN}},
+        "disable_update_check": True,
+    }
+    (folder / "agent.json").write_text(json.dumps(config | stanzas))
+    command = [toolchain.binary("consul"), "agent", "-dev", f"-config-file={folder / 'agent.json'}"]
+    api = httpx.Client(base_url=f"http://127.0.0.1:{ports['http']}/v1/", headers={"X-Consul-Token": TOKEN})
+
+    def is_ready() -> bool:
+        try:
+            return api.delete("config/service-intentions/none").is_success
+        except httpx.TransportError:
+            return False
+
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process, api:
+        try:
+            wait_for("leader", is_ready)
+            yield DevAgent(api, folder, process)
+        finally:
+            process.kill()
