@@ -73,19 +73,22 @@ class LocalKubernetes:
         ipv6: bool | None = None,
         domain: str | None = None,
         oldest: bool | None = None,
+        second: bool | None = None,
     ) -> None:
         """Create the cluster, or start what is missing, and import image archives into all nodes.
 
         `nodes` is the number of workers, `ipv6` gives the cluster only IPv6 addresses, `domain` is its DNS domain, and
         with `oldest` it runs the oldest supported version of Kubernetes. By default, they are those of the existing
-        cluster, or 3 nodes with IPv4, cluster.local and the newest version.
+        cluster, or 3 nodes with IPv4, cluster.local and the newest version. With `second`, its IPv4 addresses differ
+        from those of other clusters, so that tests can route between the two.
         """
         plan_nodes(DEFAULT_NODES if nodes is None else nodes)
         check_host()
         check_toolchain()
         self.files.create()
         with self.files.locked():
-            fleet = Fleet(self.files, self._record(nodes=nodes, ipv6=ipv6, domain=domain, oldest=oldest))
+            record = self._record(nodes=nodes, ipv6=ipv6, domain=domain, oldest=oldest, second=second)
+            fleet = Fleet(self.files, record)
             if self.missing() is None:
                 for archive in archives:
                     self.load_image(archive)

@@ -1,6 +1,6 @@
 """Names and addresses of a cluster, which are all known in advance.
 
-Every cluster has its own network namespaces, so all clusters use the same addresses.
+Every cluster has its own network namespaces, so clusters can use the same addresses.
 """
 
 import re
@@ -45,6 +45,8 @@ class Network:
 
 
 IPV4 = Network(IPv4Network("172.30.0.0/24"), IPv4Network("10.244.0.0/16"), IPv4Network("10.96.0.0/16"))
+# For a cluster that has a route to another one.
+SECOND_IPV4 = Network(IPv4Network("172.31.0.0/24"), IPv4Network("10.245.0.0/16"), IPv4Network("10.97.0.0/16"))
 IPV6 = Network(IPv6Network("fd00:172:30::/64"), IPv6Network("fd00:10:244::/56"), IPv6Network("fd00:10:96::/112"))
 
 

@@ -12,7 +12,7 @@ from pathlib import Path
 from pydantic import BaseModel
 
 from tools.devcluster.errors import DevclusterError
-from tools.devcluster.plan import DEFAULT_NODES, IPV4, IPV6, Network
+from tools.devcluster.plan import DEFAULT_NODES, IPV4, IPV6, SECOND_IPV4, Network
 
 # Every machine mounts its own folders at these paths, so the files of a cluster must not be below them.
 OVERLAID = (Path("/var/lib"), Path("/var/log"), Path("/run"), Path("/mnt"))
@@ -29,6 +29,7 @@ class Record(BaseModel):
     http_port: int
     https_port: int
     ipv6: bool = False
+    second: bool = False
     domain: str = IPV4.domain
     oldest: bool = False
     feature_gates: str = ""
@@ -36,7 +37,7 @@ class Record(BaseModel):
     @property
     def network(self) -> Network:
         """Return the cluster's addresses and its DNS domain."""
-        return replace(IPV6 if self.ipv6 else IPV4, domain=self.domain)
+        return replace(IPV6 if self.ipv6 else SECOND_IPV4 if self.second else IPV4, domain=self.domain)
 
 
 @dataclass(frozen=True)
