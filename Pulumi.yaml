@@ -233,6 +233,15 @@ config:
   outsideAgents:
     description: The clients outside Kubernetes that may join the cluster, with their addresses
     default: {}
+  peers:
+    description: The other Consul clusters with which this one shares services, by their names in DNS. `consul-cluster peer` then connects the two
+    default: {}
+  failover:
+    description: 'The peers that answer for a service, in this order, if it has no healthy instance here: for `NAME.query.consul`, and in the mesh'
+    default: {}
+  peerSilenceSeconds:
+    description: After how many seconds without a connection to a peer its instances count as unhealthy here. With 0, they keep their last status
+    default: 0
   ingressEnabled:
     description: Whether an Ingress exposes the web UI outside the Kubernetes cluster
     default: false

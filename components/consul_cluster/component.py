@@ -17,6 +17,7 @@ from consul_cluster.agents.stateful_sets import agent_specs, create_clients, cre
 from consul_cluster.agents.token_secrets import create_acl, declared_accessors, fill_tokens
 from consul_cluster.applications.cluster_dns import create_cluster_dns
 from consul_cluster.applications.intention_warnings import unknown_service_warnings
+from consul_cluster.applications.mesh_gateway import create_mesh_gateway
 from consul_cluster.applications.mesh_objects import create_mesh
 from consul_cluster.applications.official_chart import create_chart_secret
 from consul_cluster.applications.registration_objects import create_registration
@@ -28,6 +29,7 @@ from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.identity import COMPONENT_TYPE, PROJECT
 from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import create_health_check
+from consul_cluster.jobs.peer_watch import create_peer_watch
 from consul_cluster.jobs.preflight import create_preflight
 from consul_cluster.jobs.snapshots import create_snapshot_cron_jobs, create_snapshot_job, create_snapshot_scripts
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
@@ -140,6 +142,8 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         closed = create_mesh(cluster, guarded)
         create_registration(cluster, authority, services, guarded, steps.next(healthy, *closed))
         create_cluster_dns(cluster, services, steps.next(healthy))
+        create_mesh_gateway(cluster, acl, steps.next(healthy, *closed))
+        create_peer_watch(cluster, files, acl, steps.next(healthy))
 
         parts = Parts(cluster, keys, authority, certificates, files, services, issued)
         Outputs.__init__(self, **hide(settings, output_values(parts)))

@@ -121,6 +121,16 @@ class Naming:
         return f"{self.name}-snapshot-test"
 
     @property
+    def gateway(self) -> str:
+        """Return the name of the mesh gateway's Deployment and ServiceAccount."""
+        return f"{self.name}-mesh-gateway"
+
+    @property
+    def peer_watch(self) -> str:
+        """Return the name of the Deployment that looks for silent peers, and of its ServiceAccount."""
+        return f"{self.name}-peer-watch"
+
+    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -146,12 +156,18 @@ class Naming:
         return labels | ({COMPONENT_LABEL: component} if component else {})
 
     def jobs(self, settings: Settings) -> Sequence[str]:
-        """Return the names of the Jobs and CronJobs."""
-        snapshots = [self.snapshot, self.snapshot_test] if settings.snapshot_schedule else []
-        return [self.preflight, self.health, *([self.acl] if settings.acl_enabled else []), *snapshots]
+        """Return the names of the workloads beside the agents: Jobs, CronJobs and Deployments."""
+        optional = {
+            self.acl: settings.acl_enabled,
+            self.snapshot: settings.snapshot_schedule,
+            self.snapshot_test: settings.snapshot_schedule,
+            self.gateway: settings.has_mesh_gateway,
+            self.peer_watch: settings.watches_peers,
+        }
+        return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 
     def job_labels(self, job: str) -> dict[str, str]:
-        """Return the labels of a Job's pod. NAME_LABEL differs, or the agents' DNS Service would select the pod."""
+        """Return the labels of a pod of `jobs`. NAME_LABEL differs, or the agents' DNS Service would select it."""
         return self.labels() | {NAME_LABEL: job}
 
     def server_dns_names(self, settings: Settings) -> list[str]:

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from consul_cluster.consul.agent_config import SERF_LAN_PORT, SERVER_RPC_PORT
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
 
 from .clusters import DeclaredCluster, clusters
 from .networks import open_networks
@@ -63,12 +63,13 @@ def _open_services(cluster: DeclaredCluster) -> Iterator[Violation]:
 
 
 def _is_for_agents(service: Resource, cluster: DeclaredCluster) -> bool:
-    """Return whether a Service leads only to ports that require a certificate of the cluster or the gossip key."""
+    """Return whether a Service leads only to ports that need a certificate or the gossip key, or are for peers."""
+    allowed = {SERVER_RPC_PORT, SERF_LAN_PORT, *([GRPC_TLS_PORT] if cluster.component.get("peers") else [])}
     numbers = {
         dig(port, "name"): dig(port, "containerPort") for agents in cluster.agents for port in agent_ports(agents)
     }
     targets = [dig(port, "targetPort") or dig(port, "port") for port in sequence(service.get("spec", "ports"))]
-    return bool(targets) and {numbers.get(target, target) for target in targets} <= {SERVER_RPC_PORT, SERF_LAN_PORT}
+    return bool(targets) and {numbers.get(target, target) for target in targets} <= allowed
 
 
 def _open_routes(cluster: DeclaredCluster) -> Iterator[Violation]:

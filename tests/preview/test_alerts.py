@@ -69,6 +69,11 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
         {9: set(), 20: {"ConsulEnvoyRefusedConfiguration warning"}},
     ),
     (
+        "silent_peer",
+        {"server_replicas": 1, "client_replicas": 0, "peers": {"west": {"namespace": "west"}}},
+        {3: set(), 13: set(), 25: set(), 28: {"ConsulPeerSilent warning"}, 39: {"ConsulPeerSilent warning"}, 44: set()},
+    ),
+    (
         "power_cut",
         {},
         {

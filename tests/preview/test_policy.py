@@ -141,6 +141,14 @@ def test_tokens_and_names_for_other_programs_are_no_violation(stack: Stack, dns:
     assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
 
 
+def test_peers_with_load_balancers_and_a_gateway_are_no_violation(stack: Stack) -> None:
+    peers = {"west": {"addresses": ["10.1.0.0/16"], "exports": ["web"]}, "north": {"namespace": "n", "exports": ["*"]}}
+    mesh = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "registerPods": True}
+    own = {"peers": peers, "peerSilenceSeconds": 60, "serverAddresses": [f"10.0.8.{each}" for each in (1, 2, 3)]}
+    stack.configure(settings_of("prod") | mesh | own | {"serverReplicas": 3})
+    assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
+
+
 def test_a_single_development_server_has_no_violation(stack: Stack) -> None:
     stack.configure(DEVELOPMENT | {"serverReplicas": 1})
     assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []

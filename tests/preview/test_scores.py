@@ -10,13 +10,16 @@ from tests.support.checkers import Score, checkov, exceptions, kube_score, kubec
 from tests.support.manifests import PLACEHOLDER, Manifest, previewed, settings_of
 from tests.support.stack import Stack
 
-# The CronJobs, the Deployment and the ClusterRole are checked too.
+# The CronJobs, the Deployments and the ClusterRole are checked too.
 EVERYTHING = {
     "snapshotSchedule": "0 * * * *",
     "snapshotClaim": "snapshots",
     "clientNamespaces": ["shop"],
     "serviceLogins": ["shop/web"],
     "clusterDns": "coredns",
+    "meshNamespaces": ["shop"],
+    "peers": {"west": {"namespace": "west", "exports": ["web"]}},
+    "peerSilenceSeconds": 60,
 }
 DIGEST = f"hashicorp/consul:1.22.7@sha256:{'0' * 64}"
 

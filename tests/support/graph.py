@@ -105,6 +105,9 @@ SNAPSHOTS: dict[str, Any] = {
 }
 """Settings with which snapshots are saved."""
 
+PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}, "peer_silence_seconds": 60}
+"""Settings with a peer that is watched. With a mesh, the cluster has a gateway."""
+
 
 def development(**changes: Any) -> Settings:
     """Return development settings with three servers on three nodes, and the changes of a test."""

@@ -10,14 +10,15 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, acl_config
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
-from consul_cluster.identity import CLIENT, HEALTH, SERVER, SNAPSHOT
+from consul_cluster.consul.prepared_queries import QUERIES_FILE, queries_file
+from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, PEER_WATCH, SERVER, SNAPSHOT
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.order import known_after
 from consul_cluster.trust.keys import Keys
 
 # Keys of the agents' Secret, in addition to SERVER_ACL, CLIENT_ACL and MANAGEMENT_TOKEN.
-TOKEN_FILES = {SERVER: "server-token", CLIENT: "client-token", HEALTH: "health-token", SNAPSHOT: "snapshot-token"}
+TOKEN_FILES = {role: f"{role}-token" for role in (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH)}
 
 # Key of the ACL Job's ConfigMap, in addition to one key for each policy.
 REVOKED = "revoked"
@@ -75,6 +76,8 @@ def create_acl(
     policies[REVOKED] = revoked.apply(lambda ids: "".join(f"{accessor}\n" for accessor in ids))
     if entries := entries_file(cluster.settings):
         policies[ENTRIES_FILE] = entries
+    if queries := queries_file(cluster.settings):
+        policies[QUERIES_FILE] = queries
     return Acl(
         tokens,
         seeds,

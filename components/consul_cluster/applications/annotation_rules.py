@@ -7,6 +7,7 @@ They use only functions of Kubernetes 1.30: an error in them would hide the mess
 import json
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
@@ -15,11 +16,6 @@ PREFIX = f"{PROJECT}/"
 ANNOTATIONS = ("port", "check", "tags", "meta", "mesh")
 PORT = f"{PREFIX}port"
 MESH = f"{PREFIX}mesh"
-
-MESH_PORT = 20000
-"""The port at which Envoy takes the calls of other Envoys."""
-STATUS_PORT = 20001
-"""The port at which Envoy serves its metrics and the application's health."""
 
 _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 # Control characters and spaces, except tabs, line breaks and the ordinary space.

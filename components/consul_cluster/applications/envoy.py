@@ -5,9 +5,10 @@ from typing import Any
 
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
-from consul_cluster.applications.annotation_rules import MESH, MESH_PORT, STATUS_PORT
+from consul_cluster.applications.annotation_rules import MESH
 from consul_cluster.applications.sidecar import SCRIPTS, Sidecar, awk_program, registration_sidecar
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import requirements, variables
 from consul_cluster.kubernetes.scripts import read_script
@@ -26,7 +27,7 @@ _BOOTSTRAP = "envoy.yaml"
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
 # A client checks the instance every 2 s. A rollout must not stop an old pod before callers know the new one.
-_KNOWN_AFTER_SECONDS = 5
+KNOWN_AFTER_SECONDS = 5
 
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
@@ -54,10 +55,28 @@ def mesh_sidecar(
     return Sidecar(containers, plain.volumes, plain.lifecycle, dict(LABELS))
 
 
+def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
+    """Return `mesh_sidecar` for the settings of a cluster."""
+    naming, settings = cluster.naming, cluster.settings
+    return mesh_sidecar(
+        namespace=naming.namespace,
+        image=settings.image,
+        name=naming.name,
+        openshift=settings.openshift,
+        envoy_image=settings.envoy_image,
+        envoy_resources=settings.envoy_resources,
+    )
+
+
+def envoy_command(container: str, identity: str, definition: str) -> list[str]:
+    """Return the command that registers a proxy and writes its files, with a script and an awk program of SCRIPTS."""
+    script = read_script(SCRIPTS / "mesh.sh", SCRIPTS / identity, SCRIPTS / "register.sh")
+    arguments = [awk_program(definition), awk_program("bootstrap.awk"), read_script(SCRIPTS / _BOOTSTRAP)]
+    return ["sh", "-c", script, container, *arguments]
+
+
 def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
     """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
-    script = read_script(SCRIPTS / "mesh.sh", SCRIPTS / "register.sh")
-    arguments = [awk_program("definition.awk"), awk_program("bootstrap.awk"), read_script(SCRIPTS / _BOOTSTRAP)]
     environment = {
         "MESH_PORT": str(MESH_PORT),
         "STATUS_PORT": str(STATUS_PORT),
@@ -65,7 +84,7 @@ def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
         "CLIENT_HOST": naming.host(naming.clients),
     }
     return register | {
-        "command": ["sh", "-c", script, register["name"], *arguments],
+        "command": envoy_command(register["name"], "pod_identity.sh", "definition.awk"),
         "env": [*register["env"], *variables(environment)],
         "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["test", "-s", _BOOTSTRAP]}},
     }
@@ -93,7 +112,7 @@ def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict
             "http_get": {"path": "/health", "port": STATUS_PORT},
             "period_seconds": 1,
             "timeout_seconds": 5,
-            "success_threshold": _KNOWN_AFTER_SECONDS,
+            "success_threshold": KNOWN_AFTER_SECONDS,
         },
         "resources": requirements(resources),
         "security_context": register["security_context"],

@@ -7,14 +7,15 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
-from consul_cluster.applications.annotation_rules import MESH_PORT, STATUS_PORT
 from consul_cluster.applications.envoy import LABELS, STATUS_PORT_NAME
 from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import CLIENT
+from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
-from consul_cluster.network.policies import Peers, in_addresses, in_namespaces, tcp
+from consul_cluster.network.policies import Peers, in_namespaces, scrapers, tcp
 from consul_cluster.settings import Settings
 
 
@@ -32,6 +33,7 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkP
         own = f"{name}-{namespace}"
         existing = ensure_namespace(own, namespace, settings, opts)
         metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
+        metadata["annotations"] = MESH_POLICY_WAIVER
         return NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts)
 
     return [close(namespace) for namespace in settings.mesh_namespaces]
@@ -40,14 +42,15 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkP
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
     """Return the spec of the NetworkPolicy with which the pods of the mesh take calls only at Envoy's ports. Pure."""
     (home,) = in_namespaces([naming.namespace])
-    watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}]
-    if settings.monitoring_namespace:
-        watchers += [*in_namespaces([settings.monitoring_namespace]), *in_addresses(settings.node_addresses)]
+    watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}, *scrapers(settings)]
+    callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
+    if settings.has_mesh_gateway:
+        callers.append({**home, "pod_selector": {"match_labels": naming.job_labels(naming.gateway)}})
     return {
         "pod_selector": {"match_labels": LABELS},
         "policy_types": ["Ingress"],
         "ingress": [
-            {"from_": in_namespaces([*settings.client_namespaces, settings.chart_namespace]), "ports": tcp(MESH_PORT)},
+            {"from_": callers, "ports": tcp(MESH_PORT)},
             {"from_": watchers, "ports": tcp(STATUS_PORT)},
         ],
     }
@@ -65,7 +68,7 @@ def pod_monitor(settings: Settings) -> dict[str, Any]:
     https://prometheus-operator.dev/docs/api-reference/api/#monitoring.coreos.com/v1.PodMonitorSpec
     """
     return {
-        "namespaceSelector": {"matchNames": [*settings.mesh_namespaces]},
+        "namespaceSelector": {"matchNames": settings.envoy_namespaces},
         "selector": {"matchLabels": LABELS},
         "podMetricsEndpoints": [{"port": STATUS_PORT_NAME}],
     }

@@ -8,9 +8,9 @@ from pulumi_kubernetes.core.v1 import ConfigMap
 
 from consul_cluster.applications.admission import mesh_spec, registering_spec, validating_spec, workload_patch
 from consul_cluster.applications.annotation_rules import errors, warnings
-from consul_cluster.applications.envoy import mesh_sidecar
+from consul_cluster.applications.envoy import cluster_mesh_sidecar
 from consul_cluster.applications.mesh_objects import scrape_annotations
-from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
+from consul_cluster.applications.sidecar import registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.identity import PROJECT
@@ -47,7 +47,7 @@ def create_registration(
         namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
     )
     in_mesh = settings.mesh_namespaces
-    meshed = _mesh_sidecar(cluster) if in_mesh else None
+    meshed = cluster_mesh_sidecar(cluster) if in_mesh else None
     patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if meshed else {})
     _create_config(cluster, authority, services, patches, opts)
     role = _create_role(cluster, opts)
@@ -63,18 +63,6 @@ def create_registration(
         _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, scrape_annotations(settings)), None, last)
     if pulumi.runtime.is_dry_run():
         pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
-
-
-def _mesh_sidecar(cluster: Cluster) -> Sidecar:
-    naming, settings = cluster.naming, cluster.settings
-    return mesh_sidecar(
-        namespace=naming.namespace,
-        image=settings.image,
-        name=naming.name,
-        openshift=settings.openshift,
-        envoy_image=settings.envoy_image,
-        envoy_resources=settings.envoy_resources,
-    )
 
 
 def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:

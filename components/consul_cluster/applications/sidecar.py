@@ -26,7 +26,7 @@ SCRIPTS = Path(__file__).with_name("scripts")
 DRAIN_SECONDS = 5
 """How long an application goes on after its pod is deleted: for the sidecar, and for callers who have just found it."""
 
-_RUN_DIR = "/consul/run"
+RUN_DIR = "/consul/run"
 _IDENTITY_DIR = "/consul/identity"
 
 _FIELDS = {
@@ -57,7 +57,7 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
     `namespace` and `image` are outputs of the cluster, `name` is the name of its component, `openshift` its setting.
     """
     naming = Naming(name, namespace)
-    own = _container_name(naming)
+    own = container_name(naming)
     security: SecurityContextArgsDict = {
         **CONTAINER_SECURITY,
         "run_as_non_root": True,
@@ -68,12 +68,13 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
         "CONFIG_PATH": f"/api/v1/namespaces/{namespace}/configmaps/{naming.registration}",
         "IDENTITY_DIR": _IDENTITY_DIR,
     }
+    script = read_script(SCRIPTS / "pod_identity.sh", SCRIPTS / "register.sh")
     container: ContainerArgsDict = {
         "name": own,
         "image": image,
         "restart_policy": "Always",
-        "command": ["sh", "-c", read_script(SCRIPTS / "register.sh"), own, awk_program("definition.awk")],
-        "working_dir": _RUN_DIR,
+        "command": ["sh", "-c", script, own, awk_program("definition.awk")],
+        "working_dir": RUN_DIR,
         "env": [
             *variables(environment),
             *(
@@ -82,12 +83,12 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
             ),
         ],
         # With shareProcessNamespace, the script is not process 1.
-        "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", f"kill -USR1 $(cat {_RUN_DIR}/pid)"]}}},
+        "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", f"kill -USR1 $(cat {RUN_DIR}/pid)"]}}},
         # A ResourceQuota may demand each of the four.
         "resources": {"requests": {"cpu": "20m", "memory": "16Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}},
         "security_context": security if openshift else {**security, "run_as_user": USER},
         "volume_mounts": [
-            {"name": f"{own}-run", "mount_path": _RUN_DIR},
+            {"name": f"{own}-run", "mount_path": RUN_DIR},
             {"name": f"{own}-identity", "mount_path": _IDENTITY_DIR, "read_only": True},
         ],
     }
@@ -107,7 +108,7 @@ def awk_program(name: str) -> str:
     return read_script(SCRIPTS / "annotations.awk", SCRIPTS / name)
 
 
-def _container_name(naming: Naming) -> str:
+def container_name(naming: Naming) -> str:
     """Return a short name that differs between clusters, because a pod may register with several."""
     if naming == Naming(AGENT, AGENT):
         return "consul-register"

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import CLIENT, HEALTH, SERVER, SNAPSHOT
+from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, PEER_WATCH, SERVER, SNAPSHOT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -30,6 +30,9 @@ RECOVERY = "recovery"
 
 GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
+
+GATEWAY_SERVICE = "mesh_gateway"
+"""The service of the mesh gateway. No pod can log in for a name with an underscore."""
 
 _POLICY_PREFIX = "consul-cluster-"
 
@@ -118,6 +121,14 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
         yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {_READ}')
+    if settings.has_mesh_gateway:
+        # https://developer.hashicorp.com/consul/docs/secure/acl/token/mesh-gateway
+        own = f'service "{GATEWAY_SERVICE}" {{ policy = "write" }}\n'
+        yield Token(GATEWAY, agents, f'{_READ_CATALOG}{own}mesh = "write"\npeering = "read"\n')
+    if settings.watches_peers:
+        # No rule tells the services of a peer from those of this cluster.
+        services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
+        yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

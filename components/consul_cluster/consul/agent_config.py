@@ -20,6 +20,11 @@ DNS_PORT = 8600
 SERVER_RPC_PORT = 8300
 SERF_LAN_PORT = 8301
 
+MESH_PORT = 20000
+"""The port at which Envoy takes the calls of other Envoys."""
+STATUS_PORT = 20001
+"""The port at which Envoy serves its metrics and the application's health."""
+
 # The ports at which agents serve the certificates in their Secrets.
 CLIENT_TLS_PORTS = (HTTPS_PORT, GRPC_TLS_PORT)
 SERVER_TLS_PORTS = (*CLIENT_TLS_PORTS, SERVER_RPC_PORT)

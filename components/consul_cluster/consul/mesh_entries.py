@@ -11,10 +11,12 @@ from consul_cluster.settings import Problem, Settings
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.mesh_rule_settings import (
     ANY_SERVICE,
+    EXPORTS,
     INTENTIONS,
     KINDS,
     ONLY_NAMES,
     PROXY_DEFAULTS,
+    RESOLVER,
     key_in,
     value_in,
 )
@@ -24,7 +26,9 @@ from consul_cluster.settings.validation_errors import as_path
 ConfigEntry = dict[str, Any]
 
 MARK = {"managed-by": PROJECT}
-"""The Meta of the stack's entries. The Job changes and deletes only entries that have it."""
+"""The Meta of the stack's entries and peerings. The Job changes and deletes only those that have it."""
+
+MARK_TEXT = "=".join(*MARK.items())
 
 ENTRIES_FILE = "entries"
 """The key of the ACL Job's ConfigMap with the entries."""
@@ -50,19 +54,40 @@ def mesh_entries(settings: Settings) -> list[ConfigEntry]:
     """Return the stack's config entries with their mark, each kind after those on which it may depend."""
     entries = [*settings.config_entries]
     entries += [
-        {"Kind": INTENTIONS, "Name": name, "Sources": [{"Name": each, "Action": "allow"} for each in sorted(sources)]}
+        {"Kind": INTENTIONS, "Name": name, "Sources": [*map(_source, sorted(sources))]}
         for name, sources in settings.intentions.items()
         # Consul refuses an entry without sources.
         if sources
     ]
     if settings.mesh_access_logs:
-        empty = {"Kind": PROXY_DEFAULTS, "Name": ONLY_NAMES[PROXY_DEFAULTS]}
-        defaults = next((entry for entry in entries if entry["Kind"] == PROXY_DEFAULTS), empty)
-        entries = [entry for entry in entries if entry is not defaults]
+        defaults = _take(entries, PROXY_DEFAULTS, ONLY_NAMES[PROXY_DEFAULTS])
         enabled = key_in(value_in(defaults, "AccessLogs") or {}, "Enabled")
         entries.append(_with(defaults, "AccessLogs", {enabled: True}))
+    for name, targets in failover_targets(settings).items() if settings.mesh_namespaces else ():
+        entries.append(_with(_take(entries, RESOLVER, name), "Failover", {"*": targets}))
+    if exports := settings.exports.items():
+        services = [{"Name": name, "Consumers": [{"Peer": peer} for peer in peers]} for name, peers in exports]
+        entries.append({"Kind": EXPORTS, "Name": ONLY_NAMES[EXPORTS], "Services": services})
     entries.sort(key=lambda entry: (KINDS.index(entry["Kind"]), entry["Name"]))
     return [_with(entry, "Meta", MARK) for entry in entries]
+
+
+def failover_targets(settings: Settings) -> dict[str, dict[str, Any]]:
+    """Return the stanza with the peers of each service in `failover`, as resolvers and prepared queries have it."""
+    failover = sorted(settings.failover.items())
+    return {name: {"Targets": [{"Peer": peer} for peer in peers]} for name, peers in failover if peers}
+
+
+def _source(caller: str) -> dict[str, str]:
+    peer, _, name = caller.rpartition("/")
+    return {"Name": name, "Action": "allow"} | ({"Peer": peer} if peer else {})
+
+
+def _take(entries: list[ConfigEntry], kind: str, name: str) -> ConfigEntry:
+    """Remove an entry from a list and return it; return an empty one if the list has none."""
+    found = (index for index, entry in enumerate(entries) if (entry["Kind"], entry["Name"]) == (kind, name))
+    index = next(found, None)
+    return {"Kind": kind, "Name": name} if index is None else entries.pop(index)
 
 
 def _with(entry: ConfigEntry, stanza: str, values: dict[str, Any]) -> ConfigEntry:
@@ -83,7 +108,11 @@ def _request(entry: ConfigEntry) -> str:
 
 def mentions(settings: Settings) -> Iterator[Mention]:
     """Yield the sources and destinations of all intentions, except `*` and the services of other clusters."""
-    return (mention for mention in _mentions(settings) if mention.service != ANY_SERVICE)
+    return (mention for mention in _mentions(settings) if mention.service != ANY_SERVICE and not _of_peer(mention))
+
+
+def _of_peer(mention: Mention) -> bool:
+    return mention.field == "intentions" and "/" in mention.service
 
 
 def _mentions(settings: Settings) -> Iterator[Mention]:

@@ -20,7 +20,8 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK
+from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
+from consul_cluster.consul.prepared_queries import QUERIES_FILE
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
@@ -36,16 +37,21 @@ _MINUTES = RELOAD_MINUTES + 2
 # The servers have just accepted the ACLs, so only an election can delay the config entries.
 _ENTRIES_SECONDS = 60
 
+_PARTS = ("management_token.sh", "apply_logins.sh", "apply_acls.sh", "apply_entries.sh", "apply_peers.sh")
+
 
 def entries_environment(settings: Settings) -> dict[str, str]:
-    """Return the variables of apply_entries.sh."""
+    """Return the variables of apply_entries.sh and apply_peers.sh."""
     return {
         "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
         "ENTRY_KINDS": ",".join(KINDS),
-        "ENTRY_MARK": "=".join(*MARK.items()),
+        "ENTRY_MARK": MARK_TEXT,
         "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
         "REFUSED": str(ENTRIES_REFUSED),
         "DATACENTER": settings.datacenter,
+        "QUERIES": f"{ACL_DIR}/policies/{QUERIES_FILE}",
+        "PEERING": "off" if settings.switches_off("peering") else "on",
+        "PEERS": " ".join(settings.peers),
     }
 
 
@@ -87,7 +93,7 @@ def create_acl_job(
             reviewer.data.apply(lambda data: fingerprint(json.dumps(data, sort_keys=True)))
         )
     script = Script(
-        [SCRIPTS / name for name in ("management_token.sh", "apply_logins.sh", "apply_acls.sh", "apply_entries.sh")],
+        [SCRIPTS / name for name in _PARTS],
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,

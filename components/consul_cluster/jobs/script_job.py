@@ -92,6 +92,13 @@ def awaited_job(
 
 def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> JobSpecArgsDict:
     """Return the spec of a Job that runs the script with the ServiceAccount `name`."""
+    return once(script_pod(name, cluster, files, script, "Never"), script.minutes)
+
+
+def script_pod(
+    name: str, cluster: Cluster, files: AgentFiles, script: Script, restart_policy: str
+) -> PodTemplateSpecArgsDict:
+    """Return a pod that runs the script with the ServiceAccount `name`."""
     naming, settings = cluster.naming, cluster.settings
     environment: dict[str, pulumi.Input[str]] = {
         # This Service also lists servers that are not ready yet.
@@ -107,12 +114,12 @@ def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> 
     }
     pod: PodSpecArgsDict = {
         **pod_spec(settings, name, [container], [tls_volume(files.server_secret), *script.volumes]),
-        "restart_policy": "Never",
+        "restart_policy": restart_policy,
     }
     if script.before:
         pod["init_containers"] = [*script.before]
     metadata = with_extra({"labels": naming.job_labels(name)}, settings.extra_metadata.pods)
-    return once({"metadata": metadata, "spec": pod}, script.minutes)
+    return {"metadata": metadata, "spec": pod}
 
 
 def script_container(

@@ -14,6 +14,11 @@ SELECTOR_WAIVER = {
 }
 """The annotations of a Service that selects one pod of a StatefulSet."""
 
+MESH_POLICY_WAIVER = {
+    "kube-score/ignore": "networkpolicy-targets-pod",
+    "reason.kube-score/networkpolicy-targets-pod": "the pods of the mesh belong to other projects",
+}
+"""The annotations of the NetworkPolicy in a namespace of the mesh."""
 
 TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernetes' API"}
 """The annotations for a pod that mounts the token of its ServiceAccount."""
@@ -21,6 +26,15 @@ TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernete
 _NO_PROBE = "the pod serves nothing, and each of its calls has a time limit"
 PROBE_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}", "checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 """The annotations for a pod without probes that runs for good."""
+
+
+def gateway_waivers(settings: Settings) -> dict[str, str]:
+    """Return the annotations for the mesh gateway's Deployment."""
+    common, check = waivers(settings), "container-ephemeral-storage-request-and-limit"
+    return common | {
+        "kube-score/ignore": f"{common['kube-score/ignore']},{check}",
+        f"reason.kube-score/{check}": "its containers can write only to a volume in memory",
+    }
 
 
 def waivers(settings: Settings) -> dict[str, str]:

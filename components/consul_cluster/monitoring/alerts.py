@@ -40,6 +40,7 @@ def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str,
     alerts = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
     alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings), *_mesh_alerts(naming, settings)]
+    alerts += (_peer_alert(naming, peer) for peer in settings.peers)
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 
@@ -202,7 +203,7 @@ def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, A
 def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
     if not settings.mesh_namespaces:
         return
-    refusals = f'{{__name__=~"{ENVOY_REFUSALS}", namespace=~"{"|".join(settings.mesh_namespaces)}"}}'
+    refusals = f'{{__name__=~"{ENVOY_REFUSALS}", namespace=~"{"|".join(settings.envoy_namespaces)}"}}'
     yield _alert(
         naming,
         "ConsulEnvoyRefusedConfiguration",
@@ -214,6 +215,27 @@ def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
         "envoyImage, and replace the pod.",
         page="docs/reference/proxy/envoy",
     )
+
+
+def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
+    servers = _selector(naming, naming.name)
+    # Of jobs/scripts/watch_peers.sh. Consul's own metric cannot be used: docs/adr/0042-peering.md.
+    # The Prometheus Operator has its own label `service`, and renames that of the metric.
+    lookups = " or ".join(
+        f'rate(consul_health_service_query{{{servers}, {label}="peer_{peer}_is_connected"}}[5m]) > 0'
+        for label in ("service", "exported_service")
+    )
+    rule = _alert(
+        naming,
+        "ConsulPeerSilent",
+        f"count(consul_server_isLeader{{{servers}}} == 1) unless count({lookups})",
+        minutes=2,
+        severity="warning",
+        summary=f"the peer {peer} is not connected, so what is known here about its instances may be wrong",
+        action="Run `consul-cluster status` for both stacks. If both run, mend the peering with `consul-cluster peer`.",
+        page="docs/east-west/cluster-peering",
+    )
+    return rule | {"labels": rule["labels"] | {"peer": peer}}
 
 
 def _selector(naming: Naming, pods: str) -> str:

@@ -21,11 +21,13 @@ from consul_cluster.consul.agent_config import (
     DNS_PORT,
     GRPC_TLS_PORT,
     HTTPS_PORT,
+    MESH_PORT,
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
     SERVER_TLS_PORTS,
+    STATUS_PORT,
 )
-from consul_cluster.identity import CLIENT, DNS_NAMESPACE, SERVER
+from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, NAME_LABEL, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
 
@@ -117,8 +119,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # Clients run the health checks of the services that are registered with them, on any port.
     yield clients, other_projects, []
 
-    if settings.monitoring_namespace:
-        yield [*in_namespaces([settings.monitoring_namespace]), *nodes], servers + clients, tcp(HTTPS_PORT)
+    yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
     if settings.ingress_enabled:
         yield [*in_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, tcp(HTTPS_PORT)
     if settings.has_logins or settings.chart_namespace:
@@ -137,6 +138,36 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
         yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
     # The official chart's controllers and gateways use no client.
     yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
+    yield from _peer_connections(naming, settings)
+
+
+def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    """Yield the connections of the servers with those of peers, of the mesh gateway, and of the pod that watches."""
+    servers, clients = _pods(naming.labels(SERVER)), _pods(naming.labels(CLIENT))
+    (any_servers,) = _pods({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
+    peers = settings.peers.values()
+    near: Peers = [{**each, **any_servers} for each in in_namespaces(peer.namespace for peer in peers)]
+    remote = near + in_addresses(dict.fromkeys(address for peer in peers for address in peer.addresses))
+    # Either side may be the one that dials.
+    yield remote, servers, tcp(GRPC_TLS_PORT)
+    yield servers, remote, tcp(GRPC_TLS_PORT)
+    if settings.watches_peers:
+        yield _pods(naming.job_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
+    if settings.has_mesh_gateway:
+        gateway = _pods(naming.job_labels(naming.gateway))
+        yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
+        yield clients, gateway, tcp(MESH_PORT)
+        yield gateway, in_namespaces(settings.mesh_namespaces), tcp(MESH_PORT)
+        for peer in (peer for peer in peers if peer.exports):
+            # This stack does not know the namespaces of a peer's mesh.
+            yield in_addresses(peer.addresses) or [{"namespace_selector": {}}], gateway, tcp(MESH_PORT)
+        yield scrapers(settings), gateway, tcp(STATUS_PORT)
+
+
+def scrapers(settings: Settings) -> Peers:
+    """Return from where Prometheus calls; nothing without `monitoring_namespace`. Pure."""
+    prometheus = in_namespaces([settings.monitoring_namespace])
+    return prometheus and [*prometheus, *in_addresses(settings.node_addresses)]
 
 
 def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicySpecArgsDict]:

@@ -22,10 +22,8 @@ from consul_cluster.settings.validation_errors import as_path
 # The StatefulSet controller sets this label on each pod.
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 
-_API_PORTS: list[ServicePortArgsDict] = [
-    {"name": "https", "port": HTTPS_PORT},
-    {"name": "grpc-tls", "port": GRPC_TLS_PORT},
-]
+_GRPC_PORT: ServicePortArgsDict = {"name": "grpc-tls", "port": GRPC_TLS_PORT}
+_API_PORTS: list[ServicePortArgsDict] = [{"name": "https", "port": HTTPS_PORT}, _GRPC_PORT]
 
 # By name, the ports at which other agents call a client, and a server.
 _GOSSIP_PORTS: dict[str, ServicePortArgsDict] = {
@@ -192,6 +190,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
     """Create a Service of type LoadBalancer for each server, with the server's address in `serverAddresses`."""
     services: dict[str, Service] = {}
     servers = cluster.naming.server_pods(cluster.settings.server_replicas)
+    for_peers = [_GRPC_PORT] if cluster.settings.peers else []
     for server, address in zip(servers, cluster.settings.server_addresses, strict=False):
         name = _load_balancer(server)
         services[server] = Service(
@@ -204,7 +203,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
                 "external_traffic_policy": "Local",
                 "publish_not_ready_addresses": True,
                 "selector": _pod_of(cluster, SERVER, server),
-                "ports": _named_ports(_MEMBER_PORTS, load_balanced=True),
+                "ports": [*_named_ports(_MEMBER_PORTS, load_balanced=True), *for_peers],
             },
             opts=opts,
         )

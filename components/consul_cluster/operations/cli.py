@@ -13,6 +13,7 @@ from typing import Annotated
 import typer
 
 from consul_cluster.operations.adoption.adopt import adopt as adopt_cluster
+from consul_cluster.operations.peering.cli import peer
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.recovery.minority import EMPTY, look, recover_from_minority
 from consul_cluster.operations.recovery.total_loss import fetch_last_snapshot, form_cluster
@@ -273,6 +274,8 @@ def adopt(
     with errors_presented():
         print(adopt_cluster(Target(stack, _options(config_file), yes, component=None, namespace=None)))
 
+
+app.command()(peer)
 
 Yes = Annotated[bool, typer.Option("--yes", help="Do not ask before each update.")]
 

@@ -56,6 +56,12 @@ class RecordedCluster:
         """Return the names of the servers' pods."""
         return self.naming.server_pods(int(self.record["serverReplicas"]))
 
+    @property
+    def peers(self) -> Mapping[str, Mapping[str, Any]]:
+        """Return the entries of the setting `peers`; none if it is a secret, which the state has encrypted."""
+        peers: dict[str, Any] = self.settings.get("peers", {})
+        return {name: peer for name, peer in peers.items() if not isinstance(peer, str)}
+
     def generations(self, setting: str) -> list[int]:
         """Return the generations of a key, by its setting, that the last successful update confirmed of every agent."""
         return generations(self.confirmed)[setting]

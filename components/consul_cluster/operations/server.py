@@ -39,6 +39,12 @@ CA_CERTIFICATES = f"cat {TLS_DIR}/{CA_CERTIFICATE}"
 
 _CALL = 'api --show-error --fail-with-body --max-time 60 --request "$1" ${3:+--data "$3"} "$2"'
 
+# The body is the standard input. The answer goes to the standard error only if Consul refuses the call.
+_POST_INPUT = """
+answer=$(api --show-error --max-time 60 --write-out '%{http_code}' --data-binary @/dev/fd/3 "$1" 3<&0)
+case $answer in *200) printf %s "${answer%200}" ;; *) echo "${answer%???}" >&2; exit 1 ;; esac
+"""
+
 
 def agent_container(agents: Mapping[str, Any]) -> dict[str, Any]:
     """Return the container of the agents in a StatefulSet or DaemonSet, which may also have sidecars. Pure."""
@@ -48,21 +54,19 @@ def agent_container(agents: Mapping[str, Any]) -> dict[str, Any]:
 
 @dataclass(frozen=True)
 class Server:
-    """A server of a cluster in kubectl's current context: that of the pod `pod`, or the first one.
+    """A server of a cluster in a context of kubectl: that of the pod `pod`, or the first one.
 
-    A call fails after `timeout_seconds`.
+    A call fails after `timeout_seconds`. Without `context`, the current one is used.
     """
 
     naming: Naming
     pod: str = ""
     timeout_seconds: int = TIMEOUT_SECONDS
+    context: str | None = None
 
     def run(self, script: str, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
         """Run a shell script in the pod, with `arguments` as $1, …; return its output or write it to `stdout`."""
-        pod = self.pod or self.naming.server_pods(1)[0]
-        shell = ["sh", "-ec", _SCRIPT_START + script, "sh"]
-        command = [*self._kubectl, "exec", "--stdin", pod, f"--container={AGENT}", "--", *shell, *arguments]
-        return run(command, stdin, stdout, self.timeout_seconds)
+        return run([*self._kubectl, *self._exec(script), *arguments], stdin, stdout, self.timeout_seconds)
 
     def url(self, path: str) -> str:
         """Return a URL of Consul's API, for programs in the pod."""
@@ -72,6 +76,10 @@ class Server:
         """Call Consul's API and return its answer, https://developer.hashicorp.com/consul/api-docs."""
         answer = self.run(_CALL, method, self.url(path), *([] if body is None else [json.dumps(body)]))
         return json.loads(answer) if answer else None
+
+    def post_secret(self, path: str, body: object) -> Any:
+        """Like `call` with POST, for a body or an answer that no argument and no message may show."""
+        return json.loads(self.kubectl(*self._exec(_POST_INPUT), self.url(path), stdin=json.dumps(body).encode()))
 
     def leader(self) -> Self:
         """Return the server that leads. Raises OperationError if there is none."""
@@ -97,9 +105,15 @@ class Server:
         """Create a Kubernetes object and return its kind and name, as kubectl takes them."""
         return self.kubectl("create", "--filename=-", "--output=name", stdin=json.dumps(manifest).encode()).strip()
 
+    def _exec(self, script: str) -> list[str]:
+        """Return kubectl's arguments that run a shell script in the pod."""
+        pod = self.pod or self.naming.server_pods(1)[0]
+        return ["exec", "--stdin", pod, f"--container={AGENT}", "--", "sh", "-ec", _SCRIPT_START + script, "sh"]
+
     @property
     def _kubectl(self) -> list[str]:
-        return ["kubectl", "--namespace", self.naming.namespace]
+        context = [f"--context={self.context}"] if self.context else []
+        return ["kubectl", *context, "--namespace", self.naming.namespace]
 
 
 def selector(labels: Mapping[str, str]) -> str:
@@ -107,36 +121,38 @@ def selector(labels: Mapping[str, str]) -> str:
     return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())
 
 
-def server_of(stack: str, cluster: RecordedCluster) -> Server:
-    """Return the first server of a stack's cluster that runs; kubectl's current context must be its Kubernetes.
+def server_of(stack: str, cluster: RecordedCluster, context: str | None = None) -> Server:
+    """Return the first server of a stack's cluster that runs; the context, or the current one, must be its Kubernetes.
 
-    Raises OperationError if the cluster in the current context has another CA certificate.
+    Raises OperationError if the cluster in the context has another CA certificate.
     """
     if not cluster.ca_certificates:
         raise OperationError(
             f"Stack {stack} has not finished creating the Consul cluster {cluster}: run pulumi up --stack {stack}"
         )
-    server, trusted = _first_answer(cluster)
-    check_context(stack, cluster, trusted)
+    server, trusted = _first_answer(cluster, context)
+    check_context(stack, cluster, trusted, context)
     return server
 
 
-def check_context(stack: str, cluster: RecordedCluster, trusted: str) -> None:
+def check_context(stack: str, cluster: RecordedCluster, trusted: str, context: str | None = None) -> None:
     """Raise OperationError if a server that trusts the CA certificates `trusted` does not belong to the cluster."""
     # During a rotation of the CA, the pod's file and the state may differ by one CA.
     if not any(certificate.strip() in trusted for certificate in cluster.ca_certificates.values()):
+        where = f"the context {context}" if context else "kubectl's current context"
+        how = "--contexts" if context else "kubectl config use-context CONTEXT"
         raise OperationError(
-            f"The namespace {cluster.naming.namespace} of kubectl's current context has another Consul cluster than "
-            f"stack {stack}: select the stack's Kubernetes cluster with kubectl config use-context CONTEXT"
+            f"The namespace {cluster.naming.namespace} of {where} has another Consul cluster than stack {stack}: "
+            f"select the stack's Kubernetes cluster with {how}"
         )
 
 
-def _first_answer(cluster: RecordedCluster) -> tuple[Server, str]:
+def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
     """Return the first server that runs, and its CA certificates. Raises OperationError if none does."""
     *others, last = cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1)))
     for pod in others:
-        server = Server(cluster.naming, pod)
+        server = Server(cluster.naming, pod, context=context)
         with suppress(OperationError):
             return server, server.run(CA_CERTIFICATES)
-    server = Server(cluster.naming, last)
+    server = Server(cluster.naming, last, context=context)
     return server, server.run(CA_CERTIFICATES)

@@ -20,17 +20,19 @@ from consul_cluster.settings.consul_settings import ConsulSettings
 from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
 from consul_cluster.settings.kubernetes_syntax import is_service_name
-from consul_cluster.settings.mesh_rule_settings import MeshRuleSettings
+from consul_cluster.settings.mesh_rule_settings import EXPORTS, RESOLVER, MeshRuleSettings, value_in
 from consul_cluster.settings.mesh_settings import MeshSettings
 from consul_cluster.settings.monitoring_settings import MonitoringSettings
 from consul_cluster.settings.network_settings import NetworkSettings, first_misfit
 from consul_cluster.settings.parsing import ParsedSettings
+from consul_cluster.settings.peer_settings import PeerSettings
 from consul_cluster.settings.pod_settings import PodSettings
 from consul_cluster.settings.problems import NOT_SHOWN, Problem, SettingsError
 from consul_cluster.settings.scheduling_settings import SchedulingSettings
 from consul_cluster.settings.server_settings import ServerSettings
 from consul_cluster.settings.snapshot_settings import SnapshotSettings
 from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import MOST_ENTRIES
 
 # Few nodes have so many cores, so such a request probably lacks its unit.
@@ -48,6 +50,7 @@ class Settings(
     SchedulingSettings,
     MonitoringSettings,
     IngressSettings,
+    PeerSettings,
     NetworkSettings,
     MeshRuleSettings,
     MeshSettings,
@@ -67,6 +70,25 @@ class Settings(
         The pods of a DaemonSet have no names that stay, and agents outside Kubernetes cannot reach a ClusterIP.
         """
         return self.client_kind != DAEMON_SET and not self.server_addresses
+
+    @property
+    def has_mesh_gateway(self) -> bool:
+        """Return whether the meshes of peers can call services here."""
+        return bool(self.mesh_namespaces and self.exports)
+
+    @property
+    def watches_peers(self) -> bool:
+        """Return whether a pod looks for silent peers: for the alert, or to withdraw their instances."""
+        return bool(self.peers) and (self.peer_silence_seconds > 0 or self.monitoring != "none")
+
+    @property
+    def envoy_namespaces(self) -> list[str]:
+        """Return the namespaces in which Envoys run."""
+        return [*self.mesh_namespaces, *([self.namespace] if self.has_mesh_gateway else [])]
+
+    def switches_off(self, stanza: str) -> bool:
+        """Return whether `server_config` disables a feature of Consul, such as `peering`."""
+        return str(value_in(value_in(self.server_config, stanza), "enabled")).lower() in ("false", "0")
 
     def _conflicts(self) -> Iterator[Conflict]:
         for topic in _TOPICS:
@@ -101,6 +123,36 @@ class Settings(
                 yield Conflict(["outside_agents"], reason, f".{agent}", address)
         yield from self._token_conflicts()
         yield from islice(self._mesh_conflicts(), 1)
+        yield from self._peer_conflicts()
+        yield from self._peer_entry_conflicts()
+
+    def _peer_conflicts(self) -> Iterator[Conflict]:
+        if self.peers and not self.acl_enabled:
+            reason = "without ACLs, a peer could read and change everything here: set aclEnabled to true"
+            yield Conflict(["peers"], reason, value=NOT_SHOWN)
+        for stanza in ("connect", "peering") if self.peers else ():
+            if self.switches_off(stanza):
+                reason = f"serverConfig switches {stanza} off, which peers need: remove {stanza}.enabled there"
+                yield Conflict(["peers"], reason, value=NOT_SHOWN)
+        owners = {self.namespace: "this cluster"}
+        for name, peer in self.peers.items():
+            if peer.namespace and (owner := owners.setdefault(peer.namespace, name)) != name:
+                reason = f"it is the namespace of {owner}: write that of the peer, or addresses for another Kubernetes"
+                yield Conflict(["peers"], reason, f"{as_path(name)}.namespace", peer.namespace)
+        for service, callers in self.intentions.items():
+            for index, caller in enumerate(callers):
+                if (name := caller.rpartition("/")[0]) and name not in self.peers:
+                    yield Conflict(["intentions"], self._unknown_peer(name), f"{as_path(service)}[{index}]", caller)
+
+    def _peer_entry_conflicts(self) -> Iterator[Conflict]:
+        for index, entry in enumerate(self.config_entries):
+            if entry["Kind"] == EXPORTS and self.exports:
+                reason = "peers also has exports, and Consul has one entry for both: move its services to peers"
+                yield Conflict(["config_entries"], reason, f"[{index}]", NOT_SHOWN)
+            redirected = value_in(entry, "Failover") or value_in(entry, "Redirect")
+            if entry["Kind"] == RESOLVER and redirected and self.mesh_namespaces and self.failover.get(entry["Name"]):
+                reason = f"it has Failover or Redirect, and failover also has {entry['Name']}: remove one of the two"
+                yield Conflict(["config_entries"], reason, f"[{index}]", NOT_SHOWN)
 
     def _mesh_conflicts(self) -> Iterator[Conflict]:
         for index, namespace in enumerate(self.mesh_namespaces):

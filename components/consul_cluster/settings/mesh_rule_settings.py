@@ -16,18 +16,20 @@ from consul_cluster.settings.value_types import Word, distinct, first_repeated, 
 
 INTENTIONS = "service-intentions"
 PROXY_DEFAULTS = "proxy-defaults"
+RESOLVER = "service-resolver"
+EXPORTS = "exported-services"
 ANY_SERVICE = "*"
 
-SERVICE_KINDS = ("service-defaults", "service-resolver", "service-splitter", "service-router")
+SERVICE_KINDS = ("service-defaults", RESOLVER, "service-splitter", "service-router")
 """The kinds of config entries that describe the service of their name."""
 
 KINDS = (
     *("mesh", PROXY_DEFAULTS, "jwt-provider", *SERVICE_KINDS, INTENTIONS),
-    *("ingress-gateway", "terminating-gateway", "exported-services"),
+    *("ingress-gateway", "terminating-gateway", EXPORTS),
 )
 """The kinds of config entries that a stack may have. An entry can depend on the kinds before its own."""
 
-ONLY_NAMES = {"mesh": "mesh", PROXY_DEFAULTS: "global", "exported-services": "default"}
+ONLY_NAMES = {"mesh": "mesh", PROXY_DEFAULTS: "global", EXPORTS: "default"}
 """The name of each kind that has only one entry."""
 
 _SERVICE = rf"{LABEL}|\*"
@@ -99,8 +101,9 @@ def _different(entries: tuple[dict[str, Any], ...]) -> tuple[dict[str, Any], ...
     return entries
 
 
-_Service = Annotated[Word, matching(_SERVICE, _SERVICE_ALLOWED)]
-Intentions = dict[_Service, Annotated[tuple[_Service, ...], distinct()]]
+ServiceOrAll = Annotated[Word, matching(_SERVICE, _SERVICE_ALLOWED)]
+_Caller = Annotated[Word, matching(f"({LABEL}/)?({_SERVICE})", f"{_SERVICE_ALLOWED}; PEER/SERVICE for that of a peer")]
+Intentions = dict[ServiceOrAll, Annotated[tuple[_Caller, ...], distinct()]]
 ConfigEntries = Annotated[tuple[Annotated[dict[str, Any], AfterValidator(_entry)], ...], AfterValidator(_different)]
 
 
@@ -112,7 +115,7 @@ class MeshRuleSettings(Topic):
         Setting(
             purpose="Which services may call a service through the mesh. All other calls are denied",
             allowed='a map from a service to the list of its callers, such as {db: [web]}; "*", in quotes, stands for '
-            "all services; empty if aclEnabled is false",
+            "all services, and west/web for web at the peer west; empty if aclEnabled is false",
             change=Change("in place, restarts no pod; removing a caller denies its new connections"),
         ),
     ] = {}

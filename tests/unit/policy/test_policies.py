@@ -225,6 +225,7 @@ def test_other_private_keys_need_no_protection() -> None:
         declared("Service", "first", spec={"type": "LoadBalancer", "selector": {POD_NAME: "consul-0"}}),
         declared("Service", "second", spec={"type": "NodePort", "selector": LABELS | {POD_INDEX: "1"}}),
         declared("Service", "api", spec={"type": "LoadBalancer", "selector": LABELS, "ports": [{"port": 8501}]}),
+        declared("Service", "grpc", spec={"type": "LoadBalancer", "selector": LABELS, "ports": [{"port": 8503}]}),
         declared(
             "Service",
             "ui",

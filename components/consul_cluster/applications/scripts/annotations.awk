@@ -1,4 +1,4 @@
-# Functions that read the pod's annotations from the environment. annotation_rules.py describes their forms.
+# Functions that read the pod's address and annotations from the environment. annotation_rules.py describes their forms.
 
 function trimmed(text) {
     sub(/^[ \t\r\n]+/, "", text)
@@ -29,6 +29,14 @@ function plain_list(text, items) {
 
 function key(item) { return trimmed(substr(item, 1, index(item, "=") - 1)) }
 function value(item) { return trimmed(substr(item, index(item, "=") + 1)) }
+
+function host(port) { return (index(ENVIRON["POD_IP"], ":") ? "[" ENVIRON["POD_IP"] "]" : ENVIRON["POD_IP"]) ":" port }
+
+# If the pod ends without deregistering, another pod may get its address and pass the other checks.
+function sidecar_check(id) {
+    return "{\"CheckID\":" quoted(id ":sidecar") ",\"Name\":\"Sidecar\",\"Status\":\"passing\"," \
+        "\"TTL\":\"1m\",\"DeregisterCriticalServiceAfter\":\"1m\"}"
+}
 
 function first_port(    ports) {
     plain_list(ENVIRON["PORT"], ports)

@@ -1,8 +1,6 @@
 # Print the pod's service definition, https://developer.hashicorp.com/consul/api-docs/agent/service#register-service.
 # Needs annotations.awk. In the mesh, `proxy` is set: Kubernetes also sets $MESH_PORT, for a Service with the name mesh.
 
-function host(port) { return (index(ENVIRON["POD_IP"], ":") ? "[" ENVIRON["POD_IP"] "]" : ENVIRON["POD_IP"]) ":" port }
-
 function target(    check) {
     # In the mesh, Envoy checks the application, and the client asks Envoy.
     if (proxy) return "\"HTTP\":" quoted("http://" host(ENVIRON["STATUS_PORT"]) "/health")
@@ -65,7 +63,5 @@ BEGIN {
     printf ",\"Checks\":[{\"CheckID\":%s,\"Name\":\"Application\",\"Status\":%s,", quoted(id), quoted(ENVIRON["STATUS"])
     printf "%s,\"Interval\":\"2s\",\"Timeout\":\"2s\"},", target()
     print_closed(id)
-    # If the pod ends without deregistering, another pod may get its address and pass the first check.
-    printf "{\"CheckID\":%s,\"Name\":\"Sidecar\",\"Status\":\"passing\",", quoted(id ":sidecar")
-    print "\"TTL\":\"1m\",\"DeregisterCriticalServiceAfter\":\"1m\"}]}"
+    print sidecar_check(id) "]}"
 }

@@ -1,6 +1,6 @@
 # Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.35.0/api-v3/config/bootstrap/v3/bootstrap.proto. bootstrap.awk
 # replaces each @NAME@ with that variable, and adds the cluster `application`. Reasons: applications/README.md.
-node: { id: "@INSTANCE@-sidecar-proxy", cluster: "@SERVICE@", metadata: { namespace: default, partition: default } }
+node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default } }
 admin: { address: { pipe: { path: admin.sock } } }
 dynamic_resources:
   # Envoy must not wait: its configuration comes through its own listener `client`.
@@ -81,7 +81,7 @@ static_resources:
       # A client keeps the xDS stream open after it has lost the proxy's registration. This check closes the stream.
       health_checks:
         - http_health_check:
-            path: /v1/agent/service/@INSTANCE@-sidecar-proxy
+            path: /v1/agent/service/@PROXY_ID@
             request_headers_to_add: [{ header: { key: x-consul-token, value: "%UPSTREAM_METADATA(consul:token)%" } }]
           tls_options: { alpn_protocols: [http/1.1] }
           timeout: 10s

@@ -28,6 +28,6 @@ write_envoy_files() {
     publish_endpoint xds "address: { pipe: { path: client.sock } }"
     address="socket_address: { address: \"$(field Address)\", port_value: $GRPC_PORT }"
     publish_endpoint client "address: { $address }, health_check_config: { port_value: ${CLIENT_URL##*:} }"
-    printf %s "$template" | DATACENTER=$(field Datacenter) awk "$bootstrap" | publish envoy.yaml
+    printf %s "$template" | DATACENTER=$(field Datacenter) PROXY_ID=$INSTANCE$proxy awk "$bootstrap" | publish envoy.yaml
     written_for=$node
 }

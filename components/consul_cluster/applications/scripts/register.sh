@@ -1,5 +1,6 @@
 # Command of the sidecar: keep this pod registered with a client until the pod ends. $1 is definition.awk. Secrets are only
-# in files of the working directory. In the mesh, mesh.sh comes first and sets $proxy. Steps and reasons: applications/README.md.
+# in files of the working directory. `fetch_config`, `log_in` and `log_out` are in pod_identity.sh or gateway.sh. In the mesh,
+# mesh.sh comes first and sets $proxy and $template. Steps and reasons: applications/README.md.
 set -u
 umask 077
 export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical STOPPING=
@@ -16,17 +17,7 @@ pause() { sleep "$1" & wait $!; }
 bracketed() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac; }
 field() { grep -o "\"$1\":\"[^\"]*" answer | tail -n 1 | cut -d '"' -f 4; }
 
-# Read the CA certificates and the clients' addresses from the cluster's ConfigMap, each into a file.
-fetch_config() {
-    config=$(printf 'Authorization: Bearer %s\n' "$(cat "$IDENTITY_DIR/token")" |
-        curl --silent --show-error --fail --noproxy '*' --max-time 4 --cacert "$IDENTITY_DIR/ca.crt" --header @- \
-            "https://$(bracketed "$KUBERNETES_SERVICE_HOST"):$KUBERNETES_SERVICE_PORT$CONFIG_PATH?pretty=true" 2>&1) ||
-        { say "Cannot read $CONFIG_PATH from Kubernetes: ${config% after *}"; return 1; }
-    for file in ca.pem clients; do
-        printf %b "$(printf %s "$config" | sed -n "s/^ *\"$file\": \"\(.*\)\",*$/\1/p")" >new && mv new "$file"
-    done
-}
-# `refresh SECONDS`: do so in the background, if the last time was so long ago.
+# `refresh SECONDS`: fetch the configuration in the background, if the last time was so long ago.
 refresh() { [ $((now - fetched_at)) -lt "$1" ] || { fetched_at=$now; fetch_config & }; }
 
 next_client() {
@@ -42,26 +33,6 @@ call() {
         --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' --request "$method" "$@" \
         "$CLIENT_URL/v1/$path" 2>error) || { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
     [ "$code" = 200 ]
-}
-
-# A ServiceAccount in serviceLogins has an auth method of its own. The others use that of their namespace.
-log_in() {
-    : >header
-    for auth_method in "${POD_NAMESPACE}_" "${POD_NAMESPACE}_$SERVICE"; do
-        printf '{"AuthMethod":"%s","BearerToken":"%s","Meta":{"pod":"%s"}}' \
-            "$auth_method" "$(cat "$IDENTITY_DIR/token")" "$POD_NAME" >request
-        if call POST acl/login --data @request; then
-            echo "X-Consul-Token: $(field SecretID)" >header
-            logged_in_at=$now
-            # A new token takes a moment to reach all servers.
-            sleep 0.3
-            return
-        fi
-        ! grep -q "ACL support disabled" answer || return 0
-        [ "$code" = 403 ] || return
-    done
-    echo "the ServiceAccount may not log in: add $POD_NAMESPACE/$SERVICE to the setting serviceLogins" >answer
-    return 1
 }
 
 register() {
@@ -108,7 +79,7 @@ stay_registered() {
         registered=
     fi
     [ "$registered" ] || { register && look; } || return
-    [ -z "$proxy" ] || write_envoy_files
+    [ -z "${template-}" ] || write_envoy_files
     if [ $((rounds % 5)) = 0 ]; then
         call PUT "agent/check/pass/$INSTANCE:sidecar" || return
         # For a minute or two, because a client whose container restarts brings its copy back.
@@ -168,6 +139,6 @@ while [ -z "$ending" ] || { [ "$proxy" ] && [ "$ending" = soon ] && [ -e request
     fi
 done
 [ ! -e request ] || insist "deregister $INSTANCE" deregister
-[ ! -s header ] || insist "log out" call POST acl/logout
+[ ! -s header ] || insist "log out" log_out
 : >header
 until [ "$ending" = now ]; do pause 1; done

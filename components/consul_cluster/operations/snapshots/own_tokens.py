@@ -41,7 +41,7 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
         def create() -> None:
             if refused := pod.run(_RUN_JOB, template["spec"]["containers"][0]["command"][-1]):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
-                print(f"warning: the snapshot's config entries stay. {refused}Then run {again}", flush=True)
+                print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
             _delete_others(server, declared)
 
         yield create

@@ -17,7 +17,8 @@ from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context, selector
 from consul_cluster.operations.status.last_update import update_problem
-from consul_cluster.operations.status.pod_states import cannot_start, refused_pod
+from consul_cluster.operations.status.peer_states import Peerings
+from consul_cluster.operations.status.pod_states import cannot_start, not_ready, refused_pod
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
@@ -104,6 +105,7 @@ class Answers:
     `members` and `peers` are the answers of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL
     tokens; None if nothing is, or if no server answers. `update_problem` is what is wrong with the stack's last update.
+    `peerings` is None if the cluster declares no peers, or if no leader answers.
     """
 
     pods: Mapping[str, Mapping[str, Any]]
@@ -117,6 +119,7 @@ class Answers:
     unready: Sequence[str] = ()
     token_problem: str | None = None
     update_problem: str | None = None
+    peerings: Peerings | None = None
 
 
 def ask(stack: str, cluster: RecordedCluster) -> Answers:
@@ -132,6 +135,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
     job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
     job_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
+    job_problems += not_ready(every_pod, (naming.gateway, naming.peer_watch))
     cron_jobs = _by_name(listed, "CronJob")
     formed = bool(server.kubectl("get", "configmap", naming.formed, "--ignore-not-found", "--output=name"))
     if not pods:
@@ -156,6 +160,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         peers = pool.submit(_peers, server)
         keys = pool.submit(_findings, server, cluster, pods, _UNREADY_KEYS)
         tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
+        peerings = _peerings(server) if cluster.peers else None
         unready = _findings(server, cluster, pods, _UNREADY_SERVERS)
         if unready is None:
             unready = ["The pre-flight check's look at the servers did not end: look again"]
@@ -171,6 +176,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             [*unready, *(keys.result() or ())],
             tokens.result(),
             update.result(),
+            peerings,
         )
 
 
@@ -220,6 +226,13 @@ def _peers(server: Server) -> Sequence[Mapping[str, Any]]:
     with suppress(OperationError):
         return server.call("operator/raft/configuration?stale")["Servers"]
     return ()
+
+
+def _peerings(server: Server) -> Peerings | None:
+    with suppress(OperationError):
+        now = datetime.fromtimestamp(int(server.run("date +%s")), UTC)
+        return Peerings(server.call("peerings") or (), now)
+    return None
 
 
 def _token_problem(stack: str, cluster: RecordedCluster, server: Server, *, leads: bool) -> str | None:

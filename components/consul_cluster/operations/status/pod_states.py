@@ -1,13 +1,15 @@
 """What Kubernetes says about pods. Pure."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-from consul_cluster.identity import AGENT
+from consul_cluster.identity import AGENT, NAME_LABEL
 
 READY = "Running"
 """The state of a pod that is ready."""
+
+_ENDING = "Terminating"
 
 # Why the container of a new pod waits if nothing is wrong.
 _STARTING = ("ContainerCreating", "PodInitializing")
@@ -22,7 +24,7 @@ def pod_state(pod: Mapping[str, Any] | None) -> str:
         return "missing"
     status = pod["status"]
     if "deletionTimestamp" in pod["metadata"]:
-        return "Terminating"
+        return _ENDING
     conditions = {condition["type"]: condition for condition in status.get("conditions", ())}
     if conditions.get("PodScheduled", {}).get("status") == "False":
         return f"Pending: {conditions['PodScheduled'].get('message')}"
@@ -46,6 +48,14 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         state = pod_state(pod)
         if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING):
             yield f"{name}, a pod of an update or a snapshot, cannot start: {state}"
+
+
+def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:
+    """Yield the pods of these Deployments that are not ready, except those that are ending."""
+    for name, pod in pods.items():
+        state = pod_state(pod)
+        if pod["metadata"]["labels"].get(NAME_LABEL) in deployments and state not in (READY, _ENDING):
+            yield f"{name}, a pod for the peers, is not ready: {state}"
 
 
 def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:

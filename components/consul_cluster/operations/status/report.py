@@ -5,13 +5,13 @@ from datetime import datetime, timedelta
 from typing import Any
 
 from cryptography import x509
-from pydantic import BaseModel, ConfigDict
-from pydantic.alias_generators import to_camel
 
 from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
+from consul_cluster.operations.status.json_model import JsonModel
+from consul_cluster.operations.status.peer_states import Peer, as_line, peer_problems, peer_states
 from consul_cluster.operations.status.pod_states import READY, pod_state
 from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
@@ -32,13 +32,7 @@ _UNKNOWN_LEADER = (
 )
 
 
-class _Json(BaseModel):
-    """A part of what `--json` prints, with its fields in camelCase."""
-
-    model_config = ConfigDict(frozen=True, alias_generator=to_camel, populate_by_name=True)
-
-
-class Agent(_Json):
+class Agent(JsonModel):
     """An agent that is declared, or that is in the cluster. A field is None if it is unknown."""
 
     name: str
@@ -57,7 +51,7 @@ class Agent(_Json):
     """The use of the disk with the agent's data."""
 
 
-class Status(_Json):
+class Status(JsonModel):
     """The state of a cluster. Without `problems`, it is as declared, and nothing needs attention."""
 
     cluster: str
@@ -79,6 +73,7 @@ class Status(_Json):
     last_snapshot_test: datetime | None
     """When a scheduled snapshot was last restored as a test."""
     agents: Sequence[Agent]
+    peers: Sequence[Peer]
     problems: Sequence[str]
 
 
@@ -90,6 +85,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
     answering = [agent for agent in voters if agent.name in answers.agents and agent.pod == READY]
     ca_expiry = min(map(_expiry, cluster.ca_certificates.values()), default=None)
     leader = next((agent.name for agent in agents if agent.raft == "leader"), None)
+    peers = [*peer_states(cluster, answers.peerings)]
     return Status(
         cluster=cluster.naming.name,
         namespace=cluster.naming.namespace,
@@ -104,6 +100,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         last_snapshot=_last_success(answers, cluster.naming.snapshot),
         last_snapshot_test=_last_success(answers, cluster.naming.snapshot_test),
         agents=agents,
+        peers=peers,
         problems=[
             *answers.job_problems,
             *filter(None, (answers.update_problem, answers.token_problem)),
@@ -113,6 +110,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
             *_problems_of_keys(cluster, answers),
             *_problems_of_certificates(cluster, agents, ca_expiry, now),
             *_problems_of_snapshots(cluster, answers, now),
+            *peer_problems(cluster, peers),
         ],
     )
 
@@ -282,6 +280,7 @@ def as_text(status: Status) -> str:
             if status.snapshots_scheduled
             else "not scheduled: docs/snapshots.md"
         ),
+        *map(as_line, status.peers),
         "",
         *("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows),
         "",

@@ -6,9 +6,9 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.consul.mesh_entries import MARK, entries_file, mesh_entries, unusable_entries
+from consul_cluster.consul.mesh_entries import MARK, entries_file, mentions, mesh_entries, unusable_entries
 from consul_cluster.naming import Naming
-from tests.support.graph import declare, development
+from tests.support.graph import PEERS, declare, development
 
 
 def problems(**changes: Any) -> list[str]:
@@ -84,3 +84,21 @@ def test_entries_change_only_the_acl_job() -> None:
     before, after = declare(development()), declare(development(intentions={"db": ["web"]}, mesh_access_logs=True))
     changed = {name for name, inputs in after.inputs.items() if before.inputs.get(name) != inputs}
     assert changed - {"Job consul-acl"} == {"ConsulCluster consul", "ConfigMap consul-acl"}
+
+
+def test_peers_get_their_exports_and_can_be_callers() -> None:
+    settings = development(**PEERS, intentions={"web": ["west/api", "api"]})
+    intentions, exports = mesh_entries(settings)
+    assert [(each["Name"], each.get("Peer")) for each in intentions["Sources"]] == [("api", None), ("api", "west")]
+    services = [{"Name": "web", "Consumers": [{"Peer": "west"}]}]
+    assert exports == {"Kind": "exported-services", "Name": "default", "Services": services, "Meta": MARK}
+    assert {mention.service for mention in mentions(settings)} == {"web", "api"}
+
+
+def test_failover_joins_the_resolver_of_a_mesh() -> None:
+    own = {"Kind": "service-resolver", "Name": "web", "ConnectTimeout": "3s"}
+    settings = {"peers": {"west": {"namespace": "west"}}, "failover": {"web": ["west"]}}
+    assert mesh_entries(development(**settings)) == []
+    mesh = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
+    failover = {"Failover": {"*": {"Targets": [{"Peer": "west"}]}}, "Meta": MARK}
+    assert mesh_entries(development(**settings, **mesh, config_entries=[own])) == [own | failover]

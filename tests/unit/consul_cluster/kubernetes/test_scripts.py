@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from consul_cluster.kubernetes.scripts import read_script
-from tests.support.graph import SNAPSHOTS, declare, development
+from tests.support.graph import PEERS, SNAPSHOTS, declare, development
 from tests.support.stack import PROJECT_DIR
 
 SCRIPTS = sorted((PROJECT_DIR / "components" / "consul_cluster").glob("*/scripts/*.sh"))
@@ -39,7 +39,7 @@ def test_a_stripped_script_is_valid_and_has_no_comment(script: Path) -> None:
 
 def test_every_pod_has_its_script_without_comments() -> None:
     logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
-    inputs = declare(development(**SNAPSHOTS, **logins, cluster_dns="coredns")).inputs
+    inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns")).inputs
     texts = "".join(text for resource in inputs.values() for text in strings(resource))
     texts += "".join(strings(declare(development(cluster_dns="coredns-custom")).inputs["Job consul-dns"]))
     data = inputs["ConfigMap consul-registration"]["data"]

@@ -59,6 +59,9 @@ def peer_name(peer: dict[str, Any], policies: dict[str, Any]) -> str:
     """Return the name of the policy that selects the same pods, or the peer's namespace or addresses."""
     if "ip_block" in peer:
         return peer["ip_block"]["cidr"]
+    if {"pod_selector", "namespace_selector"} <= peer.keys():
+        role = peer["pod_selector"]["match_labels"]["app.kubernetes.io/component"]
+        return f"{peer_name({'namespace_selector': peer['namespace_selector']}, policies)}/{role}"
     if "pod_selector" in peer:
         (name,) = (name for name, spec in policies.items() if spec["pod_selector"] == peer["pod_selector"])
         return name
@@ -113,6 +116,14 @@ CHANGES: dict[str, tuple[dict[str, Any], set[str]]] = {
     "the official chart": (
         {"chart_namespace": "gateways"},
         {"gateways -> servers 8501,8503", *(f"servers -> {peer} 16443,443,6443,8443" for peer in ANYWHERE[:2])},
+    ),
+    "peers": (
+        {"peers": {"west": {"namespace": "west"}, "north": {"addresses": ["10.1.0.0/16"], "exports": ["web"]}}},
+        {
+            way
+            for peer in ("west/server", "10.1.0.0/16")
+            for way in (f"{peer} -> servers 8503", f"servers -> {peer} 8503")
+        },
     ),
     "Prometheus": (MONITORING, {"monitoring -> servers 8501", "monitoring -> clients 8501"}),
     "nodes without an Ingress or Prometheus": (NODES, set()),
@@ -178,3 +189,20 @@ def test_a_setting_moves_no_rule(changes: dict[str, Any]) -> None:
             for before, after in zip(spec[rules], changed[name][rules][: len(spec[rules])], strict=True):
                 assert after["ports"] == before["ports"]
                 assert after[peers][: len(before[peers])] == before[peers]
+
+
+@pytest.mark.parametrize(
+    ("where", "callers"), [({"namespace": "west"}, "any namespace"), ({"addresses": ["10.1.0.0/16"]}, "10.1.0.0/16")]
+)
+def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, Any], callers: str) -> None:
+    mesh = SHOP | {"mesh_namespaces": ("shop",), "register_pods": True}
+    without = development(**mesh, peers={"west": where})
+    exporting = development(**mesh, peers={"west": where | {"exports": ["web"]}}, peer_silence_seconds=60)
+    assert allowed(exporting) - allowed(without) == {
+        f"{callers} -> mesh-gateway 20000",
+        "clients -> mesh-gateway 20000",
+        "mesh-gateway -> clients 8501,8503",
+        "mesh-gateway -> shop 20000",
+        "peer-watch -> servers 8501",
+        *(f"{caller} -> {dns} 53" for caller in ("mesh-gateway", "peer-watch") for dns in DNS),
+    }

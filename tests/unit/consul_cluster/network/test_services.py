@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from consul_cluster.settings import SettingsError
-from tests.support.graph import Recorder, declare, development, server_addresses
+from tests.support.graph import PEERS, Recorder, declare, development, server_addresses
 
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")
 
@@ -62,3 +62,9 @@ def test_metadata_for_an_unknown_service_is_refused_with_the_names_of_all(addres
         declare(development(server_addresses=addresses, service_metadata={"ui": {}}))
     listed = str(raised.value).partition("it has ")[2].split(", ")
     assert {*listed} == {*declare(development(server_addresses=addresses)).of_kind("Service")}
+
+
+@pytest.mark.parametrize(("peers", "ports"), [({}, {8300, 8301}), (PEERS["peers"], {8300, 8301, 8503})])
+def test_a_load_balancer_has_the_port_for_peers_only_with_peers(peers, ports: set[int]) -> None:
+    services = declare(development(server_addresses=ADDRESSES, peers=peers)).of_kind("Service")
+    assert {port["port"] for port in services["consul-0-lb"]["spec"]["ports"]} == ports

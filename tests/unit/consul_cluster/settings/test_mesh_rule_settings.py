@@ -17,7 +17,7 @@ API = {"Kind": "service-defaults", "Name": "api"}
     [
         ("intentions", {"db": "web"}, '.db = "web" cannot be used: it is not a list; write [web]'),
         ("intentions", {"db": ["Web"]}, '.db[0] = "Web" cannot be used; allowed: the name of a service'),
-        ("intentions", {"db": ["shop/web"]}, "allowed: the name of a service"),
+        ("intentions", {"db": ["web.shop"]}, "allowed: the name of a service"),
         ("intentions", {"db-*": ["web"]}, '["db-*"] cannot be used; allowed: the name of a service'),
         ("intentions", {"db": ["web", "web"]}, "it is there twice"),
         ("intentions", ["db"], "such as {db: [web]}"),

@@ -1,0 +1,22 @@
+"""The prepared queries that the ACL Job writes for the setting `failover`. Pure.
+
+https://developer.hashicorp.com/consul/api-docs/query
+"""
+
+import json
+
+from consul_cluster.consul.mesh_entries import MARK_TEXT, failover_targets
+from consul_cluster.settings import Settings
+
+QUERIES_FILE = "queries"
+"""The key of the ACL Job's ConfigMap with the queries."""
+
+
+def queries_file(settings: Settings) -> str:
+    """Return the file that jobs/scripts/apply_peers.sh reads: a line `NAME JSON` for each query."""
+    # A query has no Meta. The ID of a check that does not exist marks it as the stack's.
+    queries = (
+        {"Name": name, "Service": {"Service": name, "Failover": targets, "IgnoreCheckIDs": [MARK_TEXT]}}
+        for name, targets in failover_targets(settings).items()
+    )
+    return "".join(f"{query['Name']} {json.dumps(query, separators=(',', ':'))}\n" for query in queries)

@@ -1,0 +1,46 @@
+"""The pod that looks for silent peers: docs/peering.md, A silent peer."""
+
+import pulumi
+from pulumi_kubernetes.apps.v1 import Deployment
+
+from consul_cluster.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
+from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import servers_url
+from consul_cluster.identity import PEER_WATCH
+from consul_cluster.jobs import SCRIPTS
+from consul_cluster.jobs.script_job import Script, script_pod
+from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
+
+
+def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+    """Create the Deployment, if the settings ask for it."""
+    naming, settings = cluster.naming, cluster.settings
+    if not settings.watches_peers:
+        return
+    environment = {
+        "CONSUL_HTTP_ADDR": servers_url(naming),
+        "PEERS": " ".join(settings.peers),
+        "WORK": TEMPORARY_MOUNT["mount_path"],
+        **token_environment(acl),
+    }
+    script = Script(
+        [SCRIPTS / "management_token.sh", SCRIPTS / "watch_peers.sh"],
+        environment,
+        settings.peer_silence_seconds,
+        volumes=[*token_volumes(acl, PEER_WATCH), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
+        mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
+    )
+    name = naming.peer_watch
+    Deployment(
+        name,
+        metadata={**cluster.metadata(name), "annotations": waivers(settings) | PROBE_WAIVER},
+        spec={
+            "replicas": 1,
+            "selector": {"match_labels": naming.job_labels(name)},
+            "template": script_pod(name, cluster, files, script, "Always"),
+        },
+        opts=opts,
+    )

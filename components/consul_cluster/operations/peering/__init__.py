@@ -1,0 +1,1 @@
+"""Connect two clusters as peers, and end their peering."""

@@ -1,0 +1,67 @@
+"""What is missing for the setting `failover` of one side to work. No preview can tell: it knows only one stack."""
+
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+from typing import Any
+
+from consul_cluster.applications.envoy import LABELS
+from consul_cluster.applications.sidecar import container_name
+from consul_cluster.consul.acl_tokens import GATEWAY_SERVICE
+from consul_cluster.consul.agent_config import MESH_PORT
+from consul_cluster.operations.peering.sides import Side
+from consul_cluster.operations.server import selector
+from consul_cluster.operations.terminal import OperationError
+from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, INTENTIONS
+
+# Print those of the addresses $2, … that accept no connection at the port $1.
+_UNREACHED = 'port=$1; shift; for host; do nc -z -w 3 "$host" "$port" || echo "$host"; done'
+
+
+def failover_gaps(here: Side, there: Side) -> Iterator[str]:
+    """Yield what keeps `there` from answering for the services that `here` fails over to it."""
+    failover: Mapping[str, Any] = here.cluster.settings.get("failover", {})
+    services = [service for service, peers in failover.items() if isinstance(peers, list) and here.peer in peers]
+    exports = there.cluster.peers[there.peer]["exports"]
+    if missing := [each for each in services if not {each, ANY_SERVICE} & {*exports}]:
+        yield f"{', '.join(missing)} cannot fail over: add this to peers.{there.peer}.exports of stack {there.stack}"
+    services = [each for each in services if each not in missing]
+    if not services or not here.cluster.settings.get("meshNamespaces"):
+        return
+    if not there.cluster.settings.get("meshNamespaces"):
+        yield f"calls in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
+        return
+    for service in (each for each in services if not _may_be_called(there, each)):
+        yield (
+            f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
+            f"{there.peer}/CALLER to its setting intentions.{service}"
+        )
+    try:
+        yield from _route_gaps(here, there)
+    except OperationError as error:
+        yield f"the route from the mesh of stack {here.stack} to stack {there.stack} is not checked. {error}"
+
+
+def _may_be_called(there: Side, service: str) -> bool:
+    """Return whether an intention for a service names a caller at the peer."""
+    entries = (each for each in there.server.call(f"config/{INTENTIONS}") if each["Name"] in (service, ANY_SERVICE))
+    return any(source.get("Peer") == there.peer for entry in entries for source in entry["Sources"])
+
+
+def _route_gaps(here: Side, there: Side) -> Iterator[str]:
+    """Call the peer's gateways from a pod in the mesh. Raises OperationError if there is none."""
+    gateways = [each["Service"]["Address"] for each in there.server.call(f"health/service/{GATEWAY_SERVICE}?passing")]
+    if not gateways:
+        raise OperationError(f"No gateway is healthy: run consul-cluster status {there.stack}")
+    for namespace in here.cluster.settings["meshNamespaces"]:
+        mesh = replace(here.server, naming=replace(here.cluster.naming, namespace=namespace))
+        for pod in mesh.objects("pods", selector(LABELS), "--field-selector=status.phase=Running"):
+            name, container = pod["metadata"]["name"], f"--container={container_name(here.cluster.naming)}"
+            script = ("sh", "-c", _UNREACHED, "sh", str(MESH_PORT), *gateways)
+            if unreached := mesh.kubectl("exec", name, container, "--", *script).split():
+                yield (
+                    f"calls in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} does "
+                    f"not reach port {MESH_PORT} of the gateways {', '.join(unreached)}. It needs a route to these "
+                    f"pods, and peers.{there.peer} of stack {there.stack} must cover its address"
+                )
+            return
+    raise OperationError("No pod runs in that mesh: run the command again when one does")

@@ -1,0 +1,132 @@
+"""The handshake of two peers, and its end: https://developer.hashicorp.com/consul/api-docs/peering."""
+
+import time
+from collections.abc import Callable, Mapping
+from typing import Any
+
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.consul.mesh_entries import MARK
+from consul_cluster.operations.peering.sides import Side
+from consul_cluster.operations.terminal import OperationError
+
+_ACTIVE = "ACTIVE"
+
+# Consul takes no new secret for a peering in these states.
+_ENDED = ("TERMINATED", "DELETING")
+
+# A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
+_TIMEOUT_SECONDS = 180
+
+# The first may meet an election, or a peering that the other side is just ending.
+_ATTEMPTS = 3
+
+
+def shake_hands(first: Side, second: Side) -> None:
+    """Give two sides a new secret, and wait until each has heard from the other. What they have imported stays.
+
+    Raises OperationError.
+    """
+    acceptor, dialer = _roles(first, second)
+    for attempt in range(1, _ATTEMPTS + 1):
+        print(f"Stack {dialer.stack} calls the servers of stack {acceptor.stack}", flush=True)
+        try:
+            _exchange_secret(acceptor, dialer)
+            break
+        except OperationError as error:
+            if "within the same cluster" in str(error):
+                raise OperationError(
+                    f"Stacks {first.stack} and {second.stack} cannot be peers: one has restored a snapshot of the "
+                    "other, so Consul takes them for one cluster. See docs/peering.md, Limits"
+                ) from None
+            if attempt == _ATTEMPTS:
+                raise OperationError(f"{error}\n{_what_to_check(acceptor, dialer)}") from None
+            time.sleep(2)
+    for side, before in [(side, side.peering()) for side in (acceptor, dialer)]:
+        _wait(side, f"hear from {side.peer}", lambda now, before=before: has_heard(before, now))
+
+
+def end(side: Side) -> bool:
+    """Delete a side's peering, with all that it has imported; return whether it had one. Raises OperationError."""
+    if not side.peering():
+        return False
+    side.server.call(f"peering/{side.peer}", "DELETE")
+    _wait(side, f"forget {side.peer}", lambda now: not now)
+    return True
+
+
+def has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
+    """Return whether a peering has received something between two looks. It is ACTIVE also while it is dying. Pure."""
+    received = [each.get("StreamStatus", {}).get("LastReceive") for each in (before, now)]
+    return now.get("State") == _ACTIVE and received[0] != received[1]
+
+
+def _roles(first: Side, second: Side) -> tuple[Side, Side]:
+    """Return the side that accepts and the side that dials. They do not depend on the order of the stacks."""
+    peerings = first.peering(), second.peering()
+    if all(each.get("State") == _ACTIVE for each in peerings):
+        return (second, first) if _dials(peerings[0]) else (first, second)
+
+    def unfit(side: Side) -> tuple[bool, str, str]:
+        # Another Kubernetes reaches load balancers; the same one needs none.
+        balanced, apart = side.cluster.settings.get("serverAddresses"), side.cluster.peers[side.peer]["addresses"]
+        return bool(balanced) != bool(apart), side.stack.rpartition("/")[2], side.cluster.naming.namespace
+
+    return (first, second) if unfit(first) <= unfit(second) else (second, first)
+
+
+def _dials(peering: Mapping[str, Any]) -> bool:
+    return bool(peering.get("PeerServerAddresses"))
+
+
+def _exchange_secret(acceptor: Side, dialer: Side) -> None:
+    for side in (acceptor, dialer):
+        if (peering := side.peering()) and (peering["State"] in _ENDED or _dials(peering) != (side is dialer)):
+            end(side)
+    request = {"PeerName": acceptor.peer, "Meta": MARK, "ServerExternalAddresses": _fixed_addresses(acceptor)}
+    token = acceptor.server.post_secret("peering/token", request)["PeeringToken"]
+    dialer.server.post_secret("peering/establish", {"PeerName": dialer.peer, "Meta": MARK, "PeeringToken": token})
+
+
+def _hosts(side: Side) -> list[str]:
+    """Return the addresses that a side's servers advertise; those of IPv6 are in brackets."""
+    return [each["Address"].rpartition(":")[0] for each in side.server.call("operator/raft/configuration")["Servers"]]
+
+
+def _fixed_addresses(acceptor: Side) -> list[str]:
+    """Return the addresses that the dialer must keep. With none, Consul tells it whenever the servers change.
+
+    It does so without the brackets of IPv6: subscribeServerAddrs in Consul's subscription_manager.go.
+    """
+    return [f"{host}:{GRPC_TLS_PORT}" for host in _hosts(acceptor) if ":" in host]
+
+
+def _what_to_check(acceptor: Side, dialer: Side) -> str:
+    hosts = ", ".join(_hosts(acceptor))
+    text = f"The servers of stack {dialer.stack} must reach port {GRPC_TLS_PORT} of {hosts}. "
+    if dialer.cluster.peers[dialer.peer]["namespace"]:
+        return f"{text}Check that both stacks are in one Kubernetes, and that pulumi up has succeeded for both"
+    if not acceptor.cluster.settings.get("serverAddresses"):
+        return f"{text}These are addresses of Services, which another Kubernetes rarely reaches: set serverAddresses"
+    return (
+        f"{text}Check the route, that peers.{dialer.peer}.addresses of stack {dialer.stack} covers them, and that "
+        f"peers.{acceptor.peer}.addresses of stack {acceptor.stack} covers the addresses from which the calls arrive"
+    )
+
+
+def _wait(side: Side, what: str, condition: Callable[[Mapping[str, Any]], bool]) -> None:
+    print(f"Waiting at most {_TIMEOUT_SECONDS} s for stack {side.stack} to {what}", flush=True)
+    deadline = time.monotonic() + _TIMEOUT_SECONDS
+    while True:
+        try:
+            peering = side.peering()
+            if condition(peering):
+                return
+            last = f"The peering is {peering.get('State', 'gone')}"
+        except OperationError as error:
+            last = str(error)
+        if time.monotonic() > deadline:
+            raise OperationError(
+                f"Stack {side.stack} did not {what} within {_TIMEOUT_SECONDS} s. {last}. Look for `peering` in the "
+                "logs of the leaders, and run the command again"
+            )
+        time.sleep(1)

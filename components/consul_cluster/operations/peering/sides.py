@@ -1,0 +1,92 @@
+"""The two sides of a peering: their servers, and the name that each has for the other."""
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import cached_property
+from typing import Any
+
+from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
+from consul_cluster.operations.server import Server, server_of
+from consul_cluster.operations.terminal import OperationError
+
+
+@dataclass(frozen=True)
+class Place:
+    """What the command line says about one side. `name` is its name in the other side's `peers`, if it is given."""
+
+    stack: str
+    context: str | None = None
+    name: str | None = None
+    component: str | None = None
+    namespace: str | None = None
+
+    @cached_property
+    def cluster(self) -> RecordedCluster:
+        """Return the cluster in the stack's state. Raises OperationError."""
+        return cluster_of(self.stack, self.component, self.namespace)
+
+    @property
+    def usual_name(self) -> str:
+        """Return the given name, or else that of the stack without its organization and project."""
+        return self.name or self.stack.rpartition("/")[2]
+
+
+@dataclass(frozen=True)
+class Side:
+    """A running cluster, and the name that it has for its peer."""
+
+    stack: str
+    cluster: RecordedCluster
+    server: Server
+    peer: str
+
+    def peering(self) -> Mapping[str, Any]:
+        """Return what Consul says about the peering; empty if there is none."""
+        peerings: dict[str, dict[str, Any]] = {each["Name"]: each for each in self.server.call("peerings") or ()}
+        return peerings.get(self.peer, {})
+
+
+def peer_name(here: Place, other: Place) -> str:
+    """Return the key in one side's `peers` that means the other. Raises OperationError if none does for certain."""
+    peers, namespace = here.cluster.peers, other.cluster.naming.namespace
+    if not peers and here.cluster.settings.get("peers"):
+        raise OperationError(
+            f"The setting peers of stack {here.stack} is a secret, which this command cannot read: set it without "
+            f"--secret, and run pulumi up --stack {here.stack}"
+        )
+    matching = [name for name, peer in peers.items() if peer["namespace"] == namespace and not other.name]
+    name = other.usual_name if other.usual_name in peers else next(iter(matching), None)
+    if name is None:
+        known = f"It has {', '.join(peers)}: if one of them means that cluster, name it with --names. Otherwise add"
+        raise OperationError(
+            f"The setting peers of stack {here.stack} has no entry {other.usual_name}. {known if peers else 'Add'} the "
+            f"entry, and run pulumi up --stack {here.stack}"
+        )
+    if peers[name]["namespace"] not in ("", namespace):
+        raise OperationError(
+            f"The setting peers.{name}.namespace of stack {here.stack} is {peers[name]['namespace']}, but stack "
+            f"{other.stack} has the namespace {namespace}: correct it, and run pulumi up --stack {here.stack}"
+        )
+    return name
+
+
+def side(here: Place, other: Place, peer: str) -> Side:
+    """Return a side whose server answers in its context. Raises OperationError."""
+    cluster = here.cluster
+    try:
+        return Side(here.stack, cluster, server_of(here.stack, cluster, here.context), peer)
+    except OperationError as error:
+        if here.context != other.context and _runs_in(here, other.context):
+            raise OperationError(
+                f"Stack {here.stack} is in the context {other.context}, not in {here.context}: write the contexts in "
+                "the order of the stacks"
+            ) from None
+        where = f"the context {here.context}" if here.context else "kubectl's current context (see --contexts)"
+        raise OperationError(f"No server of stack {here.stack} answers in {where}. {error}") from None
+
+
+def _runs_in(place: Place, context: str | None) -> bool:
+    with suppress(OperationError):
+        return bool(server_of(place.stack, place.cluster, context))
+    return False

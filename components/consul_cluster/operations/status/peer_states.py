@@ -1,0 +1,79 @@
+"""The state of a cluster's peers, and what to do about those that do not work. Pure."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime, timedelta
+from typing import Any
+
+from consul_cluster.operations.recorded_clusters import RecordedCluster
+from consul_cluster.operations.status.json_model import JsonModel
+
+# A peer sends a heartbeat every 15 s. A connection that has died is ACTIVE for some more time.
+_SILENT_AFTER = timedelta(seconds=35)
+
+_MEND = "consul-cluster peer STACK OTHER"
+
+
+@dataclass(frozen=True)
+class Peerings:
+    """Consul's answer for its peerings, and the time of the server: that of this machine may differ."""
+
+    listed: Sequence[Mapping[str, Any]]
+    now: datetime
+
+
+class Peer(JsonModel):
+    """An entry of the setting `peers`."""
+
+    name: str
+    state: str
+    """connected; silent; ended, if the peer has ended the peering; missing, without a handshake; or unknown."""
+    last_heard: datetime | None
+    """None if the leader has not heard from the peer: only the leader remembers."""
+    imports: Sequence[str]
+    """The services that the peer has last said that it exports."""
+
+
+def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator[Peer]:
+    """Yield the declared peers. `peerings` is None if no server has answered."""
+    for name in cluster.peers:
+        found = next((each for each in peerings.listed if each["Name"] == name), None) if peerings else None
+        if not peerings or not found:
+            yield Peer(name=name, state="missing" if peerings else "unknown", last_heard=None, imports=())
+            continue
+        stream, active = found["StreamStatus"], found["State"] == "ACTIVE"
+        # Consul also counts the error that ends a connection as something received.
+        times = (stream["LastHeartbeat"], stream["LastReceive"] if active else None)
+        heard = max((datetime.fromisoformat(time) for time in times if time), default=None)
+        # Go writes the year 1 for no time.
+        heard = heard if heard and heard.year > 1 else None
+        state = "connected" if active and (not heard or peerings.now - heard < _SILENT_AFTER) else "silent"
+        state = "ended" if found["State"] in ("TERMINATED", "DELETING") else state
+        yield Peer(name=name, state=state, last_heard=heard, imports=sorted(stream["ImportedServices"] or ()))
+
+
+def peer_problems(cluster: RecordedCluster, peers: Sequence[Peer]) -> Iterator[str]:
+    """Yield what is wrong with each peer, and what to do."""
+    seconds = int(cluster.settings.get("peerSilenceSeconds", 0))
+    instances = f"become critical {seconds} s after its connection ends" if seconds else "keep their last status"
+    for peer in peers:
+        if peer.state == "missing":
+            yield f"There is no peering with {peer.name}: run {_MEND}"
+        elif peer.state == "ended":
+            yield f"The peer {peer.name} has ended the peering: run {_MEND}, or remove it from the setting peers"
+        elif peer.state == "silent":
+            yield (
+                f"The peer {peer.name} is silent, {_heard(peer)}. Its instances here {instances}. If it runs and the "
+                f"network is open, run {_MEND}; if it is gone for good, remove it from the setting peers"
+            )
+
+
+def as_line(peer: Peer) -> str:
+    """Return a peer's line in the summary."""
+    details = f", {_heard(peer)}" if peer.state in ("connected", "silent") else ""
+    exports = f"; it exports {', '.join(peer.imports)}" if peer.imports else ""
+    return f"Peer      {peer.name} is {peer.state}{details}{exports}"
+
+
+def _heard(peer: Peer) -> str:
+    return f"last heard {peer.last_heard:%F %T} UTC" if peer.last_heard else "no heartbeat has reached this leader"

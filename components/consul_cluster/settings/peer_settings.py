@@ -1,0 +1,100 @@
+"""The settings of cluster peering: the peers, what they get, and what happens if a service or a peer is gone. Pure."""
+
+from collections.abc import Iterator
+from typing import Annotated, Self
+
+from pydantic import Field, model_validator
+
+from consul_cluster.identity import AGENT
+from consul_cluster.settings.mesh_rule_settings import ServiceOrAll
+from consul_cluster.settings.network_settings import AddressRanges
+from consul_cluster.settings.problems import NOT_SHOWN, Refusal
+from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.validation_errors import as_path
+from consul_cluster.settings.value_types import Label, OptionalLabel, SettingsModel, distinct, only
+
+# They are one environment variable of a Job, and each has an alert.
+_MOST_PEERS = 100
+
+# Consul connects again within this time after a change of the leader.
+_LEAST_SILENCE_SECONDS = 10
+
+_NOT_FROM_PEERS = only(
+    lambda name: name != AGENT and not name.endswith("-sidecar-proxy"),
+    f"a service other than {AGENT} and NAME-sidecar-proxy: Consul gives no peer its servers or its proxies",
+)
+
+
+class Peer(SettingsModel):
+    """Another Consul cluster: where it is, and the services that it gets from this one."""
+
+    namespace: OptionalLabel = ""
+    addresses: AddressRanges = ()
+    exports: Annotated[tuple[Annotated[ServiceOrAll, _NOT_FROM_PEERS], ...], distinct()] = ()
+
+    @model_validator(mode="after")
+    def _is_in_one_place(self) -> Self:
+        if bool(self.namespace) == bool(self.addresses):
+            found = "both namespace and addresses" if self.namespace else "neither namespace nor addresses"
+            remedy = "write namespace for a peer in this Kubernetes, or addresses for a peer in another one"
+            raise Refusal(f"it has {found}: {remedy}", value=NOT_SHOWN)
+        return self
+
+
+Peers = dict[Label, Peer]
+Failover = dict[Annotated[Label, _NOT_FROM_PEERS], Annotated[tuple[Label, ...], distinct()]]
+
+
+class PeerSettings(Topic):
+    """The settings of cluster peering."""
+
+    peers: Annotated[
+        Peers,
+        Setting(
+            purpose="The other Consul clusters with which this one shares services, by their names in DNS. "
+            "`consul-cluster peer` then connects the two",
+            allowed="a map from names (lower-case letters, digits and -, at most 63) to {namespace, addresses, "
+            "exports}: either the peer's namespace in this Kubernetes, or a list of CIDRs for a peer in another one; "
+            f'exports lists services, or "*". At most {_MOST_PEERS}; empty if aclEnabled is false',
+            change=Change("in place, restarts no pod; removing an entry ends its peering"),
+        ),
+    ] = {}
+    failover: Annotated[
+        Failover,
+        Setting(
+            purpose="The peers that answer for a service, in this order, if it has no healthy instance here: for "
+            "`NAME.query.consul`, and in the mesh",
+            allowed="a map from a service to a list of names in peers, such as {web: [west]}",
+            change=Change("in place, restarts no pod"),
+        ),
+    ] = {}
+    peer_silence_seconds: Annotated[
+        int,
+        Field(ge=0, le=86400),
+        only(lambda seconds: not 0 < seconds < _LEAST_SILENCE_SECONDS),
+        Setting(
+            purpose="After how many seconds without a connection to a peer its instances count as unhealthy here. "
+            "With 0, they keep their last status",
+            allowed=f"0, or {_LEAST_SILENCE_SECONDS} to 86400",
+            change=Change("in place, restarts no agent"),
+        ),
+    ] = 0
+
+    @property
+    def exports(self) -> dict[str, list[str]]:
+        """Return the peers that get each exported service. Both are sorted."""
+        services = sorted({service for peer in self.peers.values() for service in peer.exports})
+        return {each: sorted(name for name, peer in self.peers.items() if each in peer.exports) for each in services}
+
+    def _unknown_peer(self, name: str) -> str:
+        """Return why a name that `peers` lacks cannot be used."""
+        return f"peers has no {name}: add it" + (f", or write one of {', '.join(self.peers)}" if self.peers else "")
+
+    def _conflicts(self) -> Iterator[Conflict]:
+        if len(self.peers) > _MOST_PEERS:
+            yield Conflict(["peers"], f"it has {len(self.peers)} entries; at most {_MOST_PEERS}", value=NOT_SHOWN)
+        for service, names in self.failover.items():
+            for index, name in enumerate(names):
+                if name not in self.peers:
+                    yield Conflict(["failover"], self._unknown_peer(name), f"{as_path(service)}[{index}]", name)

@@ -1,0 +1,191 @@
+"""`consul-cluster peer`, with made-up stacks and servers: who dials, under which names, and what is refused."""
+
+from dataclasses import dataclass, field
+from itertools import count
+from typing import Any
+
+import pytest
+from typer.testing import CliRunner
+
+from consul_cluster.naming import Naming
+from consul_cluster.operations.cli import app
+from consul_cluster.operations.recorded_clusters import RecordedCluster
+from consul_cluster.operations.terminal import OperationError
+
+FAR = {"namespace": "", "addresses": ["10.0.0.0/8"], "exports": []}
+MESSAGES = count()
+
+
+def near(namespace: str, *exports: str) -> dict[str, Any]:
+    return {"namespace": namespace, "addresses": [], "exports": exports}
+
+
+@dataclass
+class Stack:
+    """A stack and its server, which hears from a peer whenever it is asked."""
+
+    namespace: str
+    settings: dict[str, Any]
+    context: str | None = None
+    host: str = "10.0.0.1"
+    refusal: str = ""
+    peerings: dict[str, dict[str, Any]] = field(default_factory=dict)
+    changes: list[str] = field(default_factory=list)
+    addresses: list[str] = field(default_factory=list)
+
+    def call(self, path: str, method: str = "GET") -> Any:
+        if method == "DELETE":
+            self.changes.append(f"delete {path.partition('/')[2]}")
+            del self.peerings[path.partition("/")[2]]
+        if path == "peerings":
+            stream = {"StreamStatus": {"LastReceive": next(MESSAGES)}}
+            return [each | {"Name": name} | stream for name, each in self.peerings.items()]
+        return {"Servers": [{"Address": f"{self.host}:8300"}]} if "raft" in path else []
+
+    def post_secret(self, path: str, body: dict[str, Any]) -> Any:
+        if self.refusal:
+            raise OperationError(self.refusal)
+        dials = "PeeringToken" in body
+        self.changes.append(f"{'dial' if dials else 'accept'} {body['PeerName']}")
+        self.peerings[body["PeerName"]] = peering(dials=dials)
+        self.addresses = body.get("ServerExternalAddresses", [])
+        return {"PeeringToken": "secret"}
+
+
+def peering(state: str = "ACTIVE", *, dials: bool) -> dict[str, Any]:
+    return {"State": state, "PeerServerAddresses": ["10.0.0.1:8503"] if dials else None}
+
+
+@pytest.fixture
+def stacks(monkeypatch: pytest.MonkeyPatch) -> dict[str, Stack]:
+    stacks = {"east": Stack("a", {"peers": {"west": near("b")}}), "west": Stack("b", {"peers": {"east": near("a")}})}
+
+    def cluster_of(name: str, *_choice: str | None) -> RecordedCluster:
+        if name not in stacks:
+            raise OperationError(f"no stack named {name}")
+        settings = stacks[name].settings | {"domain": "consul"}
+        return RecordedCluster(Naming("consul", stacks[name].namespace), {"ca": name}, settings=settings)
+
+    def server_of(name: str, _cluster: RecordedCluster, context: str | None) -> Stack:
+        if stacks[name].context != context:
+            raise OperationError("no such pod")
+        return stacks[name]
+
+    monkeypatch.setattr("consul_cluster.operations.peering.sides.cluster_of", cluster_of)
+    monkeypatch.setattr("consul_cluster.operations.peering.sides.server_of", server_of)
+    monkeypatch.setattr("time.sleep", lambda _seconds: None)
+    return stacks
+
+
+def peer(*arguments: str, code: int = 0) -> str:
+    result = CliRunner().invoke(app, ["peer", *arguments])
+    assert result.exit_code == code, result.output
+    return " ".join(result.output.split())
+
+
+def changes(stacks: dict[str, Stack]) -> list[list[str]]:
+    return [stack.changes for stack in stacks.values()]
+
+
+@pytest.mark.parametrize("order", [("east", "west"), ("west", "east")])
+def test_the_order_of_the_stacks_does_not_decide_who_dials(stacks: dict[str, Stack], order: tuple[str, str]) -> None:
+    assert "In stack east: SERVICE.service.west.peer.consul" in peer(*order)
+    assert changes(stacks) == [["accept west"], ["dial east"]]
+
+
+def test_across_two_kubernetes_the_side_with_load_balancers_accepts(stacks: dict[str, Stack]) -> None:
+    stacks["east"].settings = {"peers": {"west": FAR}}
+    stacks["west"].settings = {"peers": {"east": FAR}, "serverAddresses": ["10.0.0.1"]}
+    peer("east", "west")
+    assert changes(stacks) == [["dial west"], ["accept east"]]
+
+
+@pytest.mark.parametrize(
+    ("east", "west", "expected"),
+    [
+        (peering(dials=True), peering(dials=False), [["dial west"], ["accept east"]]),
+        (peering("FAILING", dials=False), None, [["accept west"], ["dial east"]]),
+        (None, peering("TERMINATED", dials=True), [["accept west"], ["delete east", "dial east"]]),
+        (peering("FAILING", dials=True), None, [["delete west", "accept west"], ["dial east"]]),
+    ],
+    ids=["works the other way round", "one side has lost it", "ended", "broken the other way round"],
+)
+def test_a_peering_is_deleted_only_if_it_cannot_be_mended(stacks: dict[str, Stack], east, west, expected) -> None:
+    stacks["east"].peerings, stacks["west"].peerings = {"west": east} if east else {}, {"east": west} if west else {}
+    peer("east", "west")
+    assert changes(stacks) == expected
+
+
+@pytest.mark.parametrize(("host", "fixed"), [("10.0.0.1", []), ("[fd00::1]", ["[fd00::1]:8503"])])
+def test_only_addresses_of_ipv6_are_fixed(stacks: dict[str, Stack], host: str, fixed: list[str]) -> None:
+    stacks["east"].host = host
+    peer("east", "west")
+    assert stacks["east"].addresses == fixed
+
+
+def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Stack]) -> None:
+    stacks["east"].settings = {"peers": {"north": near("c"), "us": near("b")}}
+    stacks["west"].settings = {"peers": {"eu": FAR}}
+    assert "It has eu: if one of them means that cluster, name it with --names" in peer("east", "west", code=1)
+    peer("east", "west", "--names", "eu,")
+    assert changes(stacks) == [["accept us"], ["dial eu"]]
+
+
+@pytest.mark.parametrize(
+    ("peers", "arguments", "message"),
+    [
+        ({}, ["east", "west"], "has no entry west. Add the entry, and run pulumi up --stack east"),
+        ({"west": near("c")}, ["east", "west"], "is c, but stack west has the namespace b"),
+        ({"ciphertext": "djE6"}, ["east", "west"], "is a secret"),
+        ({"west": FAR}, ["east", "east"], "are the same cluster"),
+        ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
+        ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "Stack east is in the context one, not in two"),
+    ],
+)
+def test_a_refusal_changes_nothing(stacks: dict[str, Stack], peers, arguments: list[str], message: str) -> None:
+    stacks["east"].settings, stacks["east"].context, stacks["west"].context = {"peers": peers}, "one", "two"
+    assert message in peer(*arguments, code=1)
+    assert changes(stacks) == [[], []]
+
+
+def test_one_context_for_two_stacks_is_refused(stacks: dict[str, Stack]) -> None:
+    assert "write FIRST,SECOND" in peer("east", "west", "--contexts", "one", code=2)
+
+
+@pytest.mark.parametrize(
+    ("refusal", "message"),
+    [
+        ("dial tcp: i/o timeout", "The servers of stack west must reach port 8503 of 10.0.0.1"),
+        ("cannot create a peering within the same cluster", "one has restored a snapshot of the other"),
+    ],
+)
+def test_a_failed_handshake_says_what_to_check(stacks: dict[str, Stack], refusal: str, message: str) -> None:
+    stacks["west"].refusal = refusal
+    assert message in peer("east", "west", code=1)
+
+
+@pytest.mark.parametrize(
+    ("exports", "meshes", "warning"),
+    [
+        (["*"], [], ""),
+        (["db"], [], "web cannot fail over: add this to peers.east.exports of stack west"),
+        (["web"], ["east"], "stack west has no meshNamespaces"),
+        (["web"], ["east", "west"], "add east/CALLER to its setting intentions.web"),
+        (["web"], ["east", "west"], "is not checked. No gateway is healthy"),
+    ],
+)
+def test_a_warning_names_what_failover_lacks(stacks: dict[str, Stack], exports, meshes, warning: str) -> None:
+    stacks["east"].settings["failover"] = {"web": ["west"], "cache": ["north"]}
+    stacks["west"].settings["peers"]["east"] = near("a", *exports)
+    for name in meshes:
+        stacks[name].settings["meshNamespaces"] = ["shop"]
+    printed = peer("east", "west")
+    assert warning in printed if warning else "warning" not in printed
+
+
+def test_the_end_needs_only_one_of_the_stacks(stacks: dict[str, Stack]) -> None:
+    peer("east", "west")
+    del stacks["west"]
+    printed = peer("east", "west", "--end", code=1)
+    assert "The peering is not ended in stack west. no stack named west" in printed
+    assert stacks["east"].peerings == {}
