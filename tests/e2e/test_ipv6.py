@@ -3,6 +3,7 @@
 import ssl
 from collections.abc import Iterator
 from ipaddress import ip_address
+from pathlib import Path
 from typing import Any
 
 import httpx
@@ -11,8 +12,17 @@ import pytest
 from tests.support.applications import unharmed
 from tests.support.consul import Consul, wait_for
 from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
-from tests.support.mesh import caller_and_stores, no_call_fails, prepare, roll_out, with_mesh
+from tests.support.mesh import (
+    caller_and_stores,
+    no_call_fails,
+    prepare,
+    roll_out,
+    running_caller,
+    running_stores,
+    with_mesh,
+)
 from tests.support.operations import consul_cluster
+from tests.support.peers import add_meshes, clocks, sites, ticking
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -100,3 +110,17 @@ def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack
     stack.up()
     with caller_and_stores(mesh), no_call_fails(mesh):
         roll_out(mesh)
+
+
+def test_peers_connect_again_after_a_restart(cluster: LocalKubernetes, tmp_path: Path) -> None:
+    """Over the first connection, Consul sends addresses without brackets."""
+    pair = sites(tmp_path, cluster, cluster, clusterDomain=CLUSTER_DOMAIN)
+    add_meshes(pair)
+    for site in pair:
+        prepare(cluster, site.apps.namespace)
+        site.update()
+    pair.peer()
+    east, west = (site.apps for site in pair)
+    with clocks(pair), running_stores(east, 1), running_caller(west), no_call_fails(west), ticking(pair):
+        for site in pair:
+            site.consul.kubectl("delete", "pod", "consul-0")

@@ -3,7 +3,7 @@
 import re
 from collections import Counter
 from collections.abc import Generator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import Any
 
 import yaml
@@ -28,10 +28,10 @@ _CALL = """
 """
 
 
-def prepare(cluster: LocalKubernetes) -> Consul:
+def prepare(cluster: LocalKubernetes, namespace: str = "mesh") -> Consul:
     """Load Envoy's image. Return a namespace of the Pod Security level `restricted`."""
     cluster.load_image(toolchain.envoy_image())
-    return restricted_namespace(cluster.kubeconfig, "mesh")
+    return restricted_namespace(cluster.kubeconfig, namespace)
 
 
 def with_mesh(settings: dict[str, Any], *entries: dict[str, Any], **intentions: list[str]) -> dict[str, Any]:
@@ -78,7 +78,20 @@ def roll_out(namespace: Consul) -> None:
 
 @contextmanager
 def caller_and_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
-    """Run the Deployments of STORES, and the pod `caller`, which has them as its upstreams."""
+    """Run the Deployments of STORES, and the pod `caller`."""
+    with running_stores(namespace, replicas), running_caller(namespace):
+        yield
+
+
+def running_caller(namespace: Consul) -> AbstractContextManager[None]:
+    """Run the pod `caller`, which has STORES as its upstreams."""
+    upstreams = ",".join(f"{name}:{port}" for port, name in STORES.items())
+    return running(namespace, account("caller"), application("caller", IDLE, mesh=upstreams))
+
+
+@contextmanager
+def running_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
+    """Run the Deployments of STORES."""
     stores = [
         workload("Deployment", application(name, port="8080", check="/health", mesh="true")) for name in STORES.values()
     ]
@@ -87,8 +100,7 @@ def caller_and_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
         spec["replicas"] = replicas
         own = {"labelSelector": spec["selector"], "matchLabelKeys": ["pod-template-hash"]}
         spec["template"]["spec"]["topologySpreadConstraints"] = [spread | own]
-    caller = application("caller", IDLE, mesh=",".join(f"{name}:{port}" for port, name in STORES.items()))
-    with running(namespace, *map(account, ("caller", *STORES.values())), *stores, caller):
+    with running(namespace, *map(account, STORES.values()), *stores):
         namespace.kubectl("rollout", "status", "deployment", *STORES.values())
         yield
 

@@ -6,6 +6,7 @@ import threading
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import cycle
 from pathlib import Path
 from typing import Any
 
@@ -29,7 +30,7 @@ def load_balancer(cluster: LocalKubernetes, namespace: str) -> Generator[None]:
 
     Calls from outside to the address of server N reach node-N+1, on which it runs.
     """
-    for address, node in zip(SERVER_ADDRESSES, cluster.fleet.nodes, strict=True):
+    for address, node in zip(SERVER_ADDRESSES, cycle(cluster.fleet.nodes)):
         cluster.fleet.control_plane.run_on_network(["ip", "route", "replace", address, "via", str(node.address)])
     consul, done = Consul(cluster.kubeconfig, namespace), threading.Event()
 

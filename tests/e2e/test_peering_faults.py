@@ -1,0 +1,205 @@
+"""A peering under load through faults and changes, in one Kubernetes and between two: docs/faults.md, Peers."""
+
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack
+from pathlib import Path
+
+import pytest
+
+from tests.support.consul import wait_for
+from tests.support.local_kubernetes import local_kubernetes
+from tests.support.mesh import STORES, no_call_fails, prepare, running_caller, running_stores
+from tests.support.operations import consul_cluster, rotate
+from tests.support.outside import load_balancer
+from tests.support.peers import Pair, Site, add_meshes, blocked, clocks, route, servers_blocked, sites, ticking
+from tools import toolchain
+from tools.devcluster import faults
+from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
+
+pytestmark = pytest.mark.soak
+
+# Only east withdraws the instances of a silent peer: west's calls must go on.
+SILENCE_SECONDS = 10
+
+# A clock's round takes a second or two, and so does that of the other side.
+PROMPT_SECONDS = 5
+
+# Consul's longest pause between two attempts is 64 s, and a dead connection is found after 40 s.
+BY_ITSELF_SECONDS = 130
+
+
+@pytest.fixture(scope="module", params=["one Kubernetes", "two"])
+def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
+    """Yield two peers with a snapshot from before their handshake. `caller` in west calls the stores in east."""
+    with ExitStack() as stack:
+        east = west = stack.enter_context(local_kubernetes("east", tmp_path_factory.mktemp("east"), nodes=1))
+        if request.param == "two":
+            west = stack.enter_context(local_kubernetes("west", tmp_path_factory.mktemp("west"), nodes=1, second=True))
+            route(east, west)
+            stack.enter_context(load_balancer(east, "east"))
+        east.load_image(toolchain.consul_image("consul-previous-image"))
+        pair = sites(tmp_path_factory.mktemp("peers"), east, west)
+        add_meshes(pair)
+        for site in pair:
+            prepare(site.cluster, site.apps.namespace)
+        previous = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
+        pair.east.update(image=previous, clientReplicas=2, peerSilenceSeconds=SILENCE_SECONDS)
+        pair.west.update()
+        for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
+            stack.enter_context(running)
+        for site in pair:
+            snapshot(site, "unpeered")
+        pair.peer()
+        yield pair
+
+
+def snapshot(site: Site, name: str) -> None:
+    consul_cluster(site.stack, "snapshot", site.stack.name, Path(site.stack.folder, f"{name}.snap"))
+
+
+def restore(site: Site, name: str) -> None:
+    consul_cluster(site.stack, "restore", site.stack.name, Path(site.stack.folder, f"{name}.snap"), "--yes")
+
+
+def healthy(pair: Pair) -> None:
+    for site in pair:
+        settings = site.stack.settings
+        site.consul.wait_healthy(settings["serverReplicas"], settings["clientReplicas"], 180)
+
+
+def wait_for_calls(pair: Pair) -> None:
+    for port in STORES:
+        call = ("curl", "--silent", "--fail", "--max-time", "3", f"127.0.0.1:{port}/health")
+        wait_for("answer of east", lambda call=call: pair.west.apps.run("caller", *call), 120)
+
+
+def killed(*hit: Site) -> None:
+    for site, leader in [(site, site.consul.leader()) for site in hit]:
+        faults.kill(site.cluster, site.stack.name, leader, "consul")
+
+
+def frozen(site: Site) -> None:
+    container = (site.cluster, site.stack.name, site.consul.leader(), "consul")
+    faults.freeze(*container)
+    try:
+        time.sleep(60)
+    finally:
+        faults.thaw(*container)
+
+
+def rotated(key: str) -> Callable[[Pair], None]:
+    def cause(pair: Pair) -> None:
+        consul_cluster(pair.east.stack, *rotate(pair.east.stack, key))
+        pair.east.stack.read_settings()
+
+    return cause
+
+
+def mesh_ca_rotated(pair: Pair) -> None:
+    """The dialer trusts the acceptor by this CA, so it must also connect anew afterwards."""
+    config, old = pair.east.api("connect/ca/configuration"), pair.east.api("connect/ca/roots")["ActiveRootID"]
+    config["Config"] |= {"PrivateKeyType": "ec", "PrivateKeyBits": 384}
+    pair.east.api("connect/ca/configuration", "PUT", config)
+    wait_for("another root", lambda: pair.east.api("connect/ca/roots")["ActiveRootID"] != old)
+    time.sleep(10)
+    killed(pair.east)
+
+
+def restored(site: Site) -> None:
+    snapshot(site, "peered")
+    restore(site, "peered")
+
+
+# The fault, and for how long a side may report an instance that is gone.
+FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
+    "dialing server killed": (lambda pair: killed(pair.west), BY_ITSELF_SECONDS),
+    "accepting server killed": (lambda pair: killed(pair.east), BY_ITSELF_SECONDS),
+    "both servers killed": (lambda pair: killed(*pair), BY_ITSELF_SECONDS),
+    "a server's pod deleted": (lambda pair: pair.east.consul.kubectl("delete", "pod", "consul-0"), BY_ITSELF_SECONDS),
+    "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), BY_ITSELF_SECONDS),
+    "leader killed": (lambda pair: killed(pair.east), BY_ITSELF_SECONDS),
+    "leader frozen": (lambda pair: frozen(pair.east), BY_ITSELF_SECONDS),
+    "upgrade of one side": (lambda pair: pair.east.update(image=toolchain.CONSUL_IMAGE), BY_ITSELF_SECONDS),
+    "rotation of the certificates": (rotated("certificates"), PROMPT_SECONDS),
+    "rotation of the gossip key": (rotated("gossip"), PROMPT_SECONDS),
+    "rotation of the CA": (rotated("ca"), PROMPT_SECONDS),
+    "rotation of the tokens": (rotated("tokens"), BY_ITSELF_SECONDS),
+    "rotation of the mesh's CA": (mesh_ca_rotated, BY_ITSELF_SECONDS),
+    "restore of the acceptor": (lambda pair: restored(pair.east), BY_ITSELF_SECONDS),
+    "restore of the dialer": (lambda pair: restored(pair.west), BY_ITSELF_SECONDS),
+}
+
+
+@pytest.mark.parametrize("fault", FAULTS)
+def test_the_peering_comes_back_by_itself_and_no_call_fails(fault: str, pair: Pair) -> None:
+    cause, seconds = FAULTS[fault]
+    wait_for_calls(pair)
+    with no_call_fails(pair.west.apps), ticking(pair) as lags:
+        cause(pair)
+        time.sleep(3)
+        healthy(pair)
+    assert max(lag.stale for lag in lags.values()) <= seconds
+
+
+def test_the_instances_of_a_silent_peer_stay_unless_they_are_withdrawn(pair: Pair) -> None:
+    east, west = pair
+    west.register("web")
+    wait_for("instance", lambda: east.imported("web"))
+    with no_call_fails(west.apps), ticking(pair) as lags, servers_blocked(pair):
+        opens = time.monotonic() + 150
+        wait_for("message", lambda: "The peer east is silent, last heard 20" in west.status(), 70)
+        wait_for("withdrawal", lambda: not east.imported("tick"), 90)
+        time.sleep(opens - time.monotonic())
+        assert (east.imported("web"), len(west.imported("tick"))) == ([], 1)
+    # It has not changed in west, and is healthy again all the same.
+    assert east.imported("web")
+    assert lags["east"].stale < 90 < 145 < lags["west"].stale
+
+
+@pytest.mark.parametrize("name", ["east", "west"])
+def test_the_command_mends_a_restore_from_before_the_peering(pair: Pair, name: str) -> None:
+    site: Site = getattr(pair, name)
+    with ticking(pair):
+        restore(site, "unpeered")
+        assert f"There is no peering with {site.peer}" in site.status()
+        started = time.monotonic()
+        pair.peer()
+        print(f"The command took {time.monotonic() - started:.0f} s")
+    wait_for_calls(pair)
+
+
+def test_the_command_mends_an_older_secret(pair: Pair) -> None:
+    snapshot(pair.west, "older")
+    with ticking(pair):
+        # Only a new connection uses the new secret, and ends the old one.
+        pair.peer()
+        killed(pair.west)
+    with ticking(pair):
+        restore(pair.west, "older")
+        killed(pair.west)
+        wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))
+        assert "The peer east is silent" in pair.west.status()
+        pair.peer()
+
+
+def test_the_command_names_a_missing_route_to_the_gateways(pair: Pair) -> None:
+    assert "warning" not in pair.peer()
+    with blocked(pair.west.apps, "caller", pair.west.cluster, 20000):
+        assert "the pod west-apps/caller at " in pair.peer()
+
+
+def test_the_command_mends_a_side_that_has_lost_everything(pair: Pair) -> None:
+    west = pair.west
+    with servers_blocked(pair):
+        west.stack.pulumi("destroy", "--yes", "--skip-preview")
+    west.stack.up()
+    assert west.api("peerings") == []
+    pair.peer()
+    assert "No problems" in pair.east.status()
+
+
+def test_swapped_contexts_are_refused(pair: Pair) -> None:
+    printed = consul_cluster(pair.east.stack, "peer", "east", "west", "--contexts", "west, east", check=None)
+    swapped = "Stack east is in the context east, not in west" in printed
+    assert swapped == (pair.east.cluster != pair.west.cluster), printed
