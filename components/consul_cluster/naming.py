@@ -155,7 +155,7 @@ class Naming:
         labels = {NAME_LABEL: AGENT, INSTANCE_LABEL: self.name}
         return labels | ({COMPONENT_LABEL: component} if component else {})
 
-    def jobs(self, settings: Settings) -> Sequence[str]:
+    def workloads(self, settings: Settings) -> Sequence[str]:
         """Return the names of the workloads beside the agents: Jobs, CronJobs and Deployments."""
         optional = {
             self.acl: settings.acl_enabled,
@@ -166,9 +166,9 @@ class Naming:
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 
-    def job_labels(self, job: str) -> dict[str, str]:
-        """Return the labels of a pod of `jobs`. NAME_LABEL differs, or the agents' DNS Service would select it."""
-        return self.labels() | {NAME_LABEL: job}
+    def workload_labels(self, workload: str) -> dict[str, str]:
+        """Return the labels of a workload's pods. NAME_LABEL differs, or the agents' DNS Service would select them."""
+        return self.labels() | {NAME_LABEL: workload}
 
     def server_dns_names(self, settings: Settings) -> list[str]:
         """Return the DNS names in the servers' certificate. They do not depend on the number of servers."""

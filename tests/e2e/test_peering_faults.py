@@ -43,8 +43,9 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         add_meshes(pair)
         for site in pair:
             prepare(site.cluster, site.apps.namespace)
-        previous = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
-        pair.east.update(image=previous, clientReplicas=2, peerSilenceSeconds=SILENCE_SECONDS)
+        previous = {"image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}", "clientReplicas": 2}
+        pair.changing.stack.configure(pair.changing.stack.settings | previous)
+        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS)
         pair.west.update()
         for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
             stack.enter_context(running)
@@ -90,8 +91,9 @@ def frozen(site: Site) -> None:
 
 def rotated(key: str) -> Callable[[Pair], None]:
     def cause(pair: Pair) -> None:
-        consul_cluster(pair.east.stack, *rotate(pair.east.stack, key))
-        pair.east.stack.read_settings()
+        stack = pair.changing.stack
+        consul_cluster(stack, *rotate(stack, key))
+        stack.read_settings()
 
     return cause
 
@@ -120,7 +122,7 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
     "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), BY_ITSELF_SECONDS),
     "leader killed": (lambda pair: killed(pair.east), BY_ITSELF_SECONDS),
     "leader frozen": (lambda pair: frozen(pair.east), BY_ITSELF_SECONDS),
-    "upgrade of one side": (lambda pair: pair.east.update(image=toolchain.CONSUL_IMAGE), BY_ITSELF_SECONDS),
+    "upgrade of one side": (lambda pair: pair.changing.update(image=toolchain.CONSUL_IMAGE), BY_ITSELF_SECONDS),
     "rotation of the certificates": (rotated("certificates"), PROMPT_SECONDS),
     "rotation of the gossip key": (rotated("gossip"), PROMPT_SECONDS),
     "rotation of the CA": (rotated("ca"), PROMPT_SECONDS),
@@ -201,5 +203,7 @@ def test_the_command_mends_a_side_that_has_lost_everything(pair: Pair) -> None:
 
 def test_swapped_contexts_are_refused(pair: Pair) -> None:
     printed = consul_cluster(pair.east.stack, "peer", "east", "west", "--contexts", "west, east", check=None)
-    swapped = "Stack east is in the context east, not in west" in printed
-    assert swapped == (pair.east.cluster != pair.west.cluster), printed
+    expected = (
+        "are peers" if pair.east.cluster == pair.west.cluster else "Stack east is in the context east, not in west"
+    )
+    assert expected in printed

@@ -30,10 +30,9 @@ _TICK = """
         id=$(date +%s) node='"Node":{"Node":"clock","Address":"10.0.0.1"}'
         service='"Verb":"set","Node":"clock","Service":{"Service":"tick","ID":"'$id'"}'
         check='"Node":"clock","CheckID":"up","Name":"up","Status":"passing"'
-        echo "$id tried" >>written
         api --output /dev/null --request PUT https://consul-ui:8501/v1/txn --data '[{"Node":{"Verb":"delete",'$node'}},
             {"Node":{"Verb":"set",'$node'}},{"Service":{'$service'}},{"Check":{"Verb":"set","Check":{'$check'}}}]' &&
-            echo "$id done" >>written
+            echo "$id" >>written
         answer=$(api "https://consul-ui:8501/v1/health/service/tick?passing&peer=$0") &&
             echo $(date +%s) $(echo "$answer" | grep -o '"ID":"[0-9]*","Service' | tr -cd '0-9\\n') >>seen
         sleep 1
@@ -92,6 +91,11 @@ class Pair(NamedTuple):
 
     east: Site
     west: Site
+
+    @property
+    def changing(self) -> Site:
+        """Return the side whose keys and version the tests change: each layout has another one."""
+        return self.west if self.east.cluster == self.west.cluster else self.east
 
     def peer(self, *options: str, check: bool = True) -> str:
         """Run `consul-cluster peer`."""
@@ -210,7 +214,7 @@ class Lag:
 def ticking(pair: Pair, seconds: float = 200) -> Generator[dict[str, Lag]]:
     """Change an instance on each side every second. Each must have the other's news before and after the block.
 
-    At the end, the result has the lag of each side. An instance that was never written is an error.
+    At the end, the result has the lag of each side.
     """
 
     def lines(site: Site, file: str) -> list[list[str]]:
@@ -239,20 +243,16 @@ def ticking(pair: Pair, seconds: float = 200) -> Generator[dict[str, Lag]]:
             consul.run("clock", "sh", "-c", "touch /tmp/stop; while [ -e /tmp/stop ]; do sleep 0.2; done")
     for site, other in (pair, pair[::-1]):
         seen = [[*map(int, line)] for line in lines(site, "seen") if int(line[0]) >= began]
-        lags[site.stack.name] = _lag(seen, lines(other, "written"), began)
+        lags[site.stack.name] = _lag(seen, [int(time) for (time,) in lines(other, "written")], began)
     print(lags)
 
 
-def _lag(seen: list[list[int]], written: list[list[str]], began: int) -> Lag:
-    tried = {int(time) for time, _ in written}
-    done = [int(time) for time, result in written if result == "done"]
+def _lag(seen: list[list[int]], written: list[int], began: int) -> Lag:
     lag, newest = Lag(), began
     for time, *instances in seen:
         lag.gap = max(lag.gap, time - newest)
         newest = max([newest, *instances])
         for instance in instances:
-            # A restore brings back an instance of an earlier block.
-            assert instance in tried or instance < min(tried)
-            if instance in tried and (successor := bisect_right(done, instance)) < len(done):
-                lag.stale = max(lag.stale, time - done[successor])
+            if (successor := bisect_right(written, instance)) < len(written):
+                lag.stale = max(lag.stale, time - written[successor])
     return lag

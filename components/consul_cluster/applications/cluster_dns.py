@@ -115,7 +115,7 @@ def _name(cluster: Cluster) -> str:
 
 
 def _labels(cluster: Cluster, pod: str) -> dict[str, str]:
-    return cluster.naming.job_labels(pod) | {_PART_OF: _name(cluster)}
+    return cluster.naming.workload_labels(pod) | {_PART_OF: _name(cluster)}
 
 
 def _template(

@@ -23,7 +23,7 @@ from consul_cluster.kubernetes.pod import pod_spec, variables
 _REPLICAS = 2
 
 # The sidecar's variables that a gateway has too. The others are for annotations, and for a login.
-_SHARED = ("CLIENT_", "POD_", "MESH_PORT", "STATUS_PORT", "GRPC_PORT")
+_SHARED = ("CLIENT_URL", "CLIENT_HOST", "POD_NAME", "POD_UID", "POD_IP", "MESH_PORT", "STATUS_PORT", "GRPC_PORT")
 
 
 def create_mesh_gateway(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
@@ -32,7 +32,7 @@ def create_mesh_gateway(cluster: Cluster, acl: Acl | None, opts: pulumi.Resource
     if not settings.has_mesh_gateway:
         return
     name = naming.gateway
-    labels = naming.job_labels(name)
+    labels = naming.workload_labels(name)
     pods = with_extra(
         {"labels": labels | LABELS, "annotations": scrape_annotations(settings)}, settings.extra_metadata.pods
     )
@@ -65,7 +65,7 @@ def _pod(cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     own = {"SERVICE": GATEWAY_SERVICE, "CONFIG_DIR": CONFIG_DIR, **token_environment(acl)}
     register |= {
         "command": envoy_command(register["name"], "gateway.sh", "gateway.awk"),
-        "env": [*(each for each in register["env"] if each["name"].startswith(_SHARED)), *variables(own)],
+        "env": [*(each for each in register["env"] if each["name"] in _SHARED), *variables(own)],
         "volume_mounts": [run, {"name": "config", "mount_path": CONFIG_DIR, "read_only": True}, *token_mounts(acl)],
     }
     del envoy["restart_policy"]

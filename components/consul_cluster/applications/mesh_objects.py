@@ -45,7 +45,7 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
     watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}, *scrapers(settings)]
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
     if settings.has_mesh_gateway:
-        callers.append({**home, "pod_selector": {"match_labels": naming.job_labels(naming.gateway)}})
+        callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway)}})
     return {
         "pod_selector": {"match_labels": LABELS},
         "policy_types": ["Ingress"],

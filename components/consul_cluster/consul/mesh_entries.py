@@ -63,8 +63,9 @@ def mesh_entries(settings: Settings) -> list[ConfigEntry]:
         defaults = _take(entries, PROXY_DEFAULTS, ONLY_NAMES[PROXY_DEFAULTS])
         enabled = key_in(value_in(defaults, "AccessLogs") or {}, "Enabled")
         entries.append(_with(defaults, "AccessLogs", {enabled: True}))
-    for name, targets in failover_targets(settings).items() if settings.mesh_namespaces else ():
-        entries.append(_with(_take(entries, RESOLVER, name), "Failover", {"*": targets}))
+    if settings.mesh_namespaces:
+        for name, targets in failover_targets(settings).items():
+            entries.append(_with(_take(entries, RESOLVER, name), "Failover", {"*": targets}))
     if exports := settings.exports.items():
         services = [{"Name": name, "Consumers": [{"Peer": peer} for peer in peers]} for name, peers in exports]
         entries.append({"Kind": EXPORTS, "Name": ONLY_NAMES[EXPORTS], "Services": services})

@@ -39,7 +39,7 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
         metadata={**cluster.metadata(name), "annotations": waivers(settings) | PROBE_WAIVER},
         spec={
             "replicas": 1,
-            "selector": {"match_labels": naming.job_labels(name)},
+            "selector": {"match_labels": naming.workload_labels(name)},
             "template": script_pod(name, cluster, files, script, "Always"),
         },
         opts=opts,

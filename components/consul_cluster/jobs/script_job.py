@@ -58,7 +58,7 @@ def run_of(job: Job) -> pulumi.Output[str]:
 
 def create_job(name: str, cluster: Cluster, files: AgentFiles, script: Script, opts: pulumi.ResourceOptions) -> Job:
     """Create a Job with the ServiceAccount `name`."""
-    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": cluster.naming.job_labels(name)}
+    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": cluster.naming.workload_labels(name)}
     spec = job_spec(name, cluster, files, script)
     return awaited_job(name, metadata, waivers(cluster.settings), spec, script.minutes, opts)
 
@@ -118,7 +118,7 @@ def script_pod(
     }
     if script.before:
         pod["init_containers"] = [*script.before]
-    metadata = with_extra({"labels": naming.job_labels(name)}, settings.extra_metadata.pods)
+    metadata = with_extra({"labels": naming.workload_labels(name)}, settings.extra_metadata.pods)
     return {"metadata": metadata, "spec": pod}
 
 

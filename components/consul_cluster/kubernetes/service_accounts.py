@@ -19,5 +19,5 @@ def create_service_accounts(cluster: Cluster, opts: pulumi.ResourceOptions) -> S
             automount_service_account_token=False,
             opts=opts,
         )
-        for name in (naming.name, naming.clients, *naming.jobs(cluster.settings))
+        for name in (naming.name, naming.clients, *naming.workloads(cluster.settings))
     ]

@@ -219,7 +219,7 @@ def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
 
 def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
     servers = _selector(naming, naming.name)
-    # Of jobs/scripts/watch_peers.sh. Consul's own metric cannot be used: docs/adr/0042-peering.md.
+    # jobs/scripts/watch_peers.sh makes these lookups. Consul's own metric is wrong: docs/adr/0042-peering.md.
     # The Prometheus Operator has its own label `service`, and renames that of the metric.
     lookups = " or ".join(
         f'rate(consul_health_service_query{{{servers}, {label}="peer_{peer}_is_connected"}}[5m]) > 0'

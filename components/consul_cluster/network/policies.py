@@ -91,7 +91,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     https://developer.hashicorp.com/consul/docs/install/ports
     """
     agents, servers, clients = _pods(naming.labels()), _pods(naming.labels(SERVER)), _pods(naming.labels(CLIENT))
-    jobs = {job: _pods(naming.job_labels(job)) for job in naming.jobs(settings)}
+    jobs = {job: _pods(naming.workload_labels(job)) for job in naming.workloads(settings)}
     preflight, health = jobs[naming.preflight], jobs[naming.health]
     # The settings decide whether these Jobs exist.
     acl, snapshot, snapshot_test = (jobs.get(job, []) for job in (naming.acl, naming.snapshot, naming.snapshot_test))
@@ -152,9 +152,9 @@ def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield remote, servers, tcp(GRPC_TLS_PORT)
     yield servers, remote, tcp(GRPC_TLS_PORT)
     if settings.watches_peers:
-        yield _pods(naming.job_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
+        yield _pods(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
     if settings.has_mesh_gateway:
-        gateway = _pods(naming.job_labels(naming.gateway))
+        gateway = _pods(naming.workload_labels(naming.gateway))
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
         yield clients, gateway, tcp(MESH_PORT)
         yield gateway, in_namespaces(settings.mesh_namespaces), tcp(MESH_PORT)
@@ -177,7 +177,7 @@ def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicyS
         f"{naming.name}-agents": naming.labels(),
         f"{naming.name}-servers": naming.labels(SERVER),
         f"{naming.name}-clients": naming.labels(CLIENT),
-        **{job: naming.job_labels(job) for job in naming.jobs(settings)},
+        **{job: naming.workload_labels(job) for job in naming.workloads(settings)},
     }
     return {name: _spec(labels, connections) for name, labels in pods.items()}
 

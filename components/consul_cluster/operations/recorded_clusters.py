@@ -58,9 +58,8 @@ class RecordedCluster:
 
     @property
     def peers(self) -> Mapping[str, Mapping[str, Any]]:
-        """Return the entries of the setting `peers`; none if it is a secret, which the state has encrypted."""
-        peers: dict[str, Any] = self.settings.get("peers", {})
-        return {name: peer for name, peer in peers.items() if not isinstance(peer, str)}
+        """Return the entries of the setting `peers`."""
+        return self.settings.get("peers", {})
 
     def generations(self, setting: str) -> list[int]:
         """Return the generations of a key, by its setting, that the last successful update confirmed of every agent."""

@@ -17,7 +17,7 @@ from consul_cluster.settings.value_types import Label, OptionalLabel, SettingsMo
 # They are one environment variable of a Job, and each has an alert.
 _MOST_PEERS = 100
 
-# Consul connects again within this time after a change of the leader.
+# The watch looks every 5 s.
 _LEAST_SILENCE_SECONDS = 10
 
 _NOT_FROM_PEERS = only(
@@ -42,31 +42,33 @@ class Peer(SettingsModel):
         return self
 
 
-Peers = dict[Label, Peer]
+PeersByName = dict[Label, Peer]
 Failover = dict[Annotated[Label, _NOT_FROM_PEERS], Annotated[tuple[Label, ...], distinct()]]
 
 
 class PeerSettings(Topic):
-    """The settings of cluster peering."""
+    """The settings of cluster peering. None is a secret: the commands read them from the state."""
 
     peers: Annotated[
-        Peers,
+        PeersByName,
         Setting(
             purpose="The other Consul clusters with which this one shares services, by their names in DNS. "
             "`consul-cluster peer` then connects the two",
             allowed="a map from names (lower-case letters, digits and -, at most 63) to {namespace, addresses, "
             "exports}: either the peer's namespace in this Kubernetes, or a list of CIDRs for a peer in another one; "
             f'exports lists services, or "*". At most {_MOST_PEERS}; empty if aclEnabled is false',
-            change=Change("in place, restarts no pod; removing an entry ends its peering"),
+            change=Change("in place, restarts no agent; removing an entry ends its peering"),
+            secret=False,
         ),
     ] = {}
     failover: Annotated[
         Failover,
         Setting(
-            purpose="The peers that answer for a service, in this order, if it has no healthy instance here: for "
-            "`NAME.query.consul`, and in the mesh",
+            purpose="The peers that answer for a service if it has no healthy instance here: for `NAME.query.consul`, "
+            "and in the mesh",
             allowed="a map from a service to a list of names in peers, such as {web: [west]}",
             change=Change("in place, restarts no pod"),
+            secret=False,
         ),
     ] = {}
     peer_silence_seconds: Annotated[
@@ -78,6 +80,7 @@ class PeerSettings(Topic):
             "With 0, they keep their last status",
             allowed=f"0, or {_LEAST_SILENCE_SECONDS} to 86400",
             change=Change("in place, restarts no agent"),
+            secret=False,
         ),
     ] = 0
 

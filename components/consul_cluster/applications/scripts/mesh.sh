@@ -1,6 +1,6 @@
 # What the sidecar of a pod in the mesh does for Envoy. register.sh follows, and calls `write_envoy_files`. $2 is bootstrap.awk, and
 # $3 is envoy.yaml. Reasons: applications/README.md.
-bootstrap=$2 template=$3 proxy=-sidecar-proxy written_for=
+bootstrap=$2 template=$3 has_envoy=yes proxy=-sidecar-proxy written_for=
 
 # `publish FILE`: write the standard input into a file at once. Envoy notices a file that is moved.
 publish() { cat >next && mv next "$1"; }

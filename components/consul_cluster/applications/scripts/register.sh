@@ -1,6 +1,6 @@
 # Command of the sidecar: keep this pod registered with a client until the pod ends. $1 is definition.awk. Secrets are only
 # in files of the working directory. `fetch_config`, `log_in` and `log_out` are in pod_identity.sh or gateway.sh. In the mesh,
-# mesh.sh comes first and sets $proxy and $template. Steps and reasons: applications/README.md.
+# mesh.sh comes first and sets $has_envoy and $proxy, the suffix of the proxy's ID. Steps and reasons: applications/README.md.
 set -u
 umask 077
 export INSTANCE="$POD_NAME-${POD_UID%%-*}" STATUS=critical STOPPING=
@@ -79,7 +79,7 @@ stay_registered() {
         registered=
     fi
     [ "$registered" ] || { register && look; } || return
-    [ -z "${template-}" ] || write_envoy_files
+    [ -z "${has_envoy-}" ] || write_envoy_files
     if [ $((rounds % 5)) = 0 ]; then
         call PUT "agent/check/pass/$INSTANCE:sidecar" || return
         # For a minute or two, because a client whose container restarts brings its copy back.

@@ -70,6 +70,6 @@ def _end(one: Place, other: Place) -> None:
             continue
         print(f"Stack {here.stack} has {'ended its' if ended else 'no'} peering with the name {name}")
         if name in here.cluster.peers:
-            print(f"Remove {name} from its setting peers, or its status and an alert will miss the peer")
+            print(f"Remove {name} from its setting peers. Otherwise status and an alert report the missing peering")
     if errors:
         raise OperationError("\n".join(errors))

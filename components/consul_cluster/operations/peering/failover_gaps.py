@@ -11,7 +11,7 @@ from consul_cluster.consul.agent_config import MESH_PORT
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.server import selector
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, INTENTIONS
+from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, EXPORTS, INTENTIONS
 
 # Print those of the addresses $2, … that accept no connection at the port $1.
 _UNREACHED = 'port=$1; shift; for host; do nc -z -w 3 "$host" "$port" || echo "$host"; done'
@@ -20,31 +20,45 @@ _UNREACHED = 'port=$1; shift; for host; do nc -z -w 3 "$host" "$port" || echo "$
 def failover_gaps(here: Side, there: Side) -> Iterator[str]:
     """Yield what keeps `there` from answering for the services that `here` fails over to it."""
     failover: Mapping[str, Any] = here.cluster.settings.get("failover", {})
-    services = [service for service, peers in failover.items() if isinstance(peers, list) and here.peer in peers]
-    exports = there.cluster.peers[there.peer]["exports"]
-    if missing := [each for each in services if not {each, ANY_SERVICE} & {*exports}]:
-        yield f"{', '.join(missing)} cannot fail over: add this to peers.{there.peer}.exports of stack {there.stack}"
-    services = [each for each in services if each not in missing]
-    if not services or not here.cluster.settings.get("meshNamespaces"):
+    try:
+        yield from _gaps(here, there, [service for service, peers in failover.items() if here.peer in peers])
+    except OperationError as error:
+        yield f"the failover from stack {here.stack} to stack {there.stack} is not fully checked. {error}"
+
+
+def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
+    exported = [each for each in services if _is_exported(there, each)]
+    for service in (each for each in services if each not in exported):
+        yield f"{service} cannot fail over: add it to peers.{there.peer}.exports of stack {there.stack}"
+    if not exported or not here.cluster.settings.get("meshNamespaces"):
         return
     if not there.cluster.settings.get("meshNamespaces"):
         yield f"calls in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
         return
-    for service in (each for each in services if not _may_be_called(there, each)):
-        yield (
-            f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
-            f"{there.peer}/CALLER to its setting intentions.{service}"
-        )
-    try:
-        yield from _route_gaps(here, there)
-    except OperationError as error:
-        yield f"the route from the mesh of stack {here.stack} to stack {there.stack} is not checked. {error}"
+    for service in exported:
+        if not there.server.call(f"health/connect/{service}"):
+            yield f"calls in the mesh cannot fail over to {service}: it has no pod in the mesh of stack {there.stack}"
+        if not _may_be_called(there, service):
+            yield (
+                f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
+                f"{there.peer}/CALLER to its setting intentions.{service}"
+            )
+    yield from _route_gaps(here, there)
+
+
+def _is_exported(there: Side, service: str) -> bool:
+    exports = (each for entry in there.server.call(f"config/{EXPORTS}") for each in entry.get("Services") or ())
+    consumers = (
+        consumer for each in exports if each["Name"] in (service, ANY_SERVICE) for consumer in each["Consumers"]
+    )
+    return any(consumer.get("Peer") == there.peer for consumer in consumers)
 
 
 def _may_be_called(there: Side, service: str) -> bool:
-    """Return whether an intention for a service names a caller at the peer."""
+    """Return whether an intention allows a caller at the peer to call a service, at least for some requests."""
     entries = (each for each in there.server.call(f"config/{INTENTIONS}") if each["Name"] in (service, ANY_SERVICE))
-    return any(source.get("Peer") == there.peer for entry in entries for source in entry["Sources"])
+    sources = (source for entry in entries for source in entry["Sources"])
+    return any(source.get("Peer") == there.peer and source.get("Action") != "deny" for source in sources)
 
 
 def _route_gaps(here: Side, there: Side) -> Iterator[str]:

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable, Mapping
+from functools import partial
 from typing import Any
 
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
@@ -17,7 +18,7 @@ _ENDED = ("TERMINATED", "DELETING")
 # A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
 _TIMEOUT_SECONDS = 180
 
-# The first may meet an election, or a peering that the other side is just ending.
+# The first attempt may fail during an election, or while the other side deletes the peering.
 _ATTEMPTS = 3
 
 
@@ -31,7 +32,7 @@ def shake_hands(first: Side, second: Side) -> None:
         print(f"Stack {dialer.stack} calls the servers of stack {acceptor.stack}", flush=True)
         try:
             _exchange_secret(acceptor, dialer)
-            break
+            looks = [(side, side.peering()) for side in (acceptor, dialer)]
         except OperationError as error:
             if "within the same cluster" in str(error):
                 raise OperationError(
@@ -41,8 +42,10 @@ def shake_hands(first: Side, second: Side) -> None:
             if attempt == _ATTEMPTS:
                 raise OperationError(f"{error}\n{_what_to_check(acceptor, dialer)}") from None
             time.sleep(2)
-    for side, before in [(side, side.peering()) for side in (acceptor, dialer)]:
-        _wait(side, f"hear from {side.peer}", lambda now, before=before: has_heard(before, now))
+            continue
+        for side, before in looks:
+            _wait(side, f"hear from {side.peer}", partial(_has_heard, before))
+        return
 
 
 def end(side: Side) -> bool:
@@ -54,7 +57,7 @@ def end(side: Side) -> bool:
     return True
 
 
-def has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
+def _has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
     """Return whether a peering has received something between two looks. It is ACTIVE also while it is dying. Pure."""
     received = [each.get("StreamStatus", {}).get("LastReceive") for each in (before, now)]
     return now.get("State") == _ACTIVE and received[0] != received[1]

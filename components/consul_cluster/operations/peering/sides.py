@@ -50,11 +50,6 @@ class Side:
 def peer_name(here: Place, other: Place) -> str:
     """Return the key in one side's `peers` that means the other. Raises OperationError if none does for certain."""
     peers, namespace = here.cluster.peers, other.cluster.naming.namespace
-    if not peers and here.cluster.settings.get("peers"):
-        raise OperationError(
-            f"The setting peers of stack {here.stack} is a secret, which this command cannot read: set it without "
-            f"--secret, and run pulumi up --stack {here.stack}"
-        )
     matching = [name for name, peer in peers.items() if peer["namespace"] == namespace and not other.name]
     name = other.usual_name if other.usual_name in peers else next(iter(matching), None)
     if name is None:

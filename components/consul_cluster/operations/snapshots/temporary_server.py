@@ -50,7 +50,7 @@ def temporary_server(server: Server, file: Path) -> Generator[Server]:
     stateful_set = json.loads(server.kubectl("get", "statefulset", server.naming.name, "--output=json"))
     name = f"{server.naming.name}-temporary"
     print(f"Restoring {file} in a temporary server, which needs as much CPU and memory as a server", flush=True)
-    with temporary_pod(server, name, server_template(stateful_set, server.naming.job_labels(name))) as temporary:
+    with temporary_pod(server, name, server_template(stateful_set, server.naming.workload_labels(name))) as temporary:
         with open_file(file) as stream:
             try:
                 temporary.run(_RESTORE, stdin=stream)

@@ -102,7 +102,7 @@ class Answers:
     pods `stopped`, no agent runs. `job_problems` say why Jobs, such as the checks of an update, cannot start.
     `cron_jobs` are the CronJobs for snapshots, by name. `formed` is whether the ConfigMap exists that keeps servers
     without data from starting alone.
-    `members` and `peers` are the answers of agent/members and operator/raft/configuration, empty if no server answers.
+    `members` and `raft_peers` are those of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL
     tokens; None if nothing is, or if no server answers. `update_problem` is what is wrong with the stack's last update.
     `peerings` is None if the cluster declares no peers, or if no leader answers.
@@ -115,7 +115,7 @@ class Answers:
     cron_jobs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
     formed: bool = True
     members: Sequence[Mapping[str, Any]] = ()
-    peers: Sequence[Mapping[str, Any]] = ()
+    raft_peers: Sequence[Mapping[str, Any]] = ()
     unready: Sequence[str] = ()
     token_problem: str | None = None
     update_problem: str | None = None

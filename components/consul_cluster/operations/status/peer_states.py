@@ -22,7 +22,7 @@ class Peerings:
     now: datetime
 
 
-class Peer(JsonModel):
+class PeerStatus(JsonModel):
     """An entry of the setting `peers`."""
 
     name: str
@@ -34,12 +34,12 @@ class Peer(JsonModel):
     """The services that the peer has last said that it exports."""
 
 
-def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator[Peer]:
+def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator[PeerStatus]:
     """Yield the declared peers. `peerings` is None if no server has answered."""
     for name in cluster.peers:
         found = next((each for each in peerings.listed if each["Name"] == name), None) if peerings else None
         if not peerings or not found:
-            yield Peer(name=name, state="missing" if peerings else "unknown", last_heard=None, imports=())
+            yield PeerStatus(name=name, state="missing" if peerings else "unknown", last_heard=None, imports=())
             continue
         stream, active = found["StreamStatus"], found["State"] == "ACTIVE"
         # Consul also counts the error that ends a connection as something received.
@@ -49,10 +49,10 @@ def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator
         heard = heard if heard and heard.year > 1 else None
         state = "connected" if active and (not heard or peerings.now - heard < _SILENT_AFTER) else "silent"
         state = "ended" if found["State"] in ("TERMINATED", "DELETING") else state
-        yield Peer(name=name, state=state, last_heard=heard, imports=sorted(stream["ImportedServices"] or ()))
+        yield PeerStatus(name=name, state=state, last_heard=heard, imports=sorted(stream["ImportedServices"] or ()))
 
 
-def peer_problems(cluster: RecordedCluster, peers: Sequence[Peer]) -> Iterator[str]:
+def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iterator[str]:
     """Yield what is wrong with each peer, and what to do."""
     seconds = int(cluster.settings.get("peerSilenceSeconds", 0))
     instances = f"become critical {seconds} s after its connection ends" if seconds else "keep their last status"
@@ -68,12 +68,12 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[Peer]) -> Iterator[s
             )
 
 
-def as_line(peer: Peer) -> str:
+def as_line(peer: PeerStatus) -> str:
     """Return a peer's line in the summary."""
     details = f", {_heard(peer)}" if peer.state in ("connected", "silent") else ""
     exports = f"; it exports {', '.join(peer.imports)}" if peer.imports else ""
     return f"Peer      {peer.name} is {peer.state}{details}{exports}"
 
 
-def _heard(peer: Peer) -> str:
+def _heard(peer: PeerStatus) -> str:
     return f"last heard {peer.last_heard:%F %T} UTC" if peer.last_heard else "no heartbeat has reached this leader"

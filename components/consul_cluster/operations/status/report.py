@@ -11,7 +11,7 @@ from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
-from consul_cluster.operations.status.peer_states import Peer, as_line, peer_problems, peer_states
+from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
 from consul_cluster.operations.status.pod_states import READY, pod_state
 from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
@@ -73,7 +73,7 @@ class Status(JsonModel):
     last_snapshot_test: datetime | None
     """When a scheduled snapshot was last restored as a test."""
     agents: Sequence[Agent]
-    peers: Sequence[Peer]
+    peers: Sequence[PeerStatus]
     problems: Sequence[str]
 
 
@@ -118,7 +118,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
 def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
     """Yield the declared agents, and then the others that have a pod or have not left the cluster."""
     members: dict[str, str] = {member["Name"]: _MEMBER_STATUS[member["Status"]] for member in answers.members}
-    peers = {peer["Node"]: peer for peer in answers.peers}
+    peers = {peer["Node"]: peer for peer in answers.raft_peers}
     outside = cluster.record.get("outsideAgents", ())
     declared = [*_declared(cluster, answers), *outside]
     others = {*answers.pods, *peers, *(name for name, member in members.items() if member != "left")} - {*declared}

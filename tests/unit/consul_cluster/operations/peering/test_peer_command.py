@@ -12,12 +12,12 @@ from consul_cluster.operations.cli import app
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import OperationError
 
-FAR = {"namespace": "", "addresses": ["10.0.0.0/8"], "exports": []}
+FAR = {"namespace": "", "addresses": ["10.0.0.0/8"]}
 MESSAGES = count()
 
 
-def near(namespace: str, *exports: str) -> dict[str, Any]:
-    return {"namespace": namespace, "addresses": [], "exports": exports}
+def near(namespace: str) -> dict[str, Any]:
+    return {"namespace": namespace, "addresses": []}
 
 
 @dataclass
@@ -30,6 +30,7 @@ class Stack:
     host: str = "10.0.0.1"
     refusal: str = ""
     peerings: dict[str, dict[str, Any]] = field(default_factory=dict)
+    answers: dict[str, Any] = field(default_factory=dict)
     changes: list[str] = field(default_factory=list)
     addresses: list[str] = field(default_factory=list)
 
@@ -40,7 +41,7 @@ class Stack:
         if path == "peerings":
             stream = {"StreamStatus": {"LastReceive": next(MESSAGES)}}
             return [each | {"Name": name} | stream for name, each in self.peerings.items()]
-        return {"Servers": [{"Address": f"{self.host}:8300"}]} if "raft" in path else []
+        return {"Servers": [{"Address": f"{self.host}:8300"}]} if "raft" in path else self.answers.get(path, [])
 
     def post_secret(self, path: str, body: dict[str, Any]) -> Any:
         if self.refusal:
@@ -136,7 +137,6 @@ def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Sta
     [
         ({}, ["east", "west"], "has no entry west. Add the entry, and run pulumi up --stack east"),
         ({"west": near("c")}, ["east", "west"], "is c, but stack west has the namespace b"),
-        ({"ciphertext": "djE6"}, ["east", "west"], "is a secret"),
         ({"west": FAR}, ["east", "east"], "are the same cluster"),
         ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
         ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "Stack east is in the context one, not in two"),
@@ -165,18 +165,22 @@ def test_a_failed_handshake_says_what_to_check(stacks: dict[str, Stack], refusal
 
 
 @pytest.mark.parametrize(
-    ("exports", "meshes", "warning"),
+    ("export", "meshes", "warning"),
     [
-        (["*"], [], ""),
-        (["db"], [], "web cannot fail over: add this to peers.east.exports of stack west"),
-        (["web"], ["east"], "stack west has no meshNamespaces"),
-        (["web"], ["east", "west"], "add east/CALLER to its setting intentions.web"),
-        (["web"], ["east", "west"], "is not checked. No gateway is healthy"),
+        ("*", [], ""),
+        ("db", [], "web cannot fail over: add it to peers.east.exports of stack west"),
+        ("web", ["east"], "stack west has no meshNamespaces"),
+        ("web", ["east", "west"], "add east/CALLER to its setting intentions.web"),
+        ("web", ["east", "west"], "is not fully checked. No gateway is healthy"),
+        ("web", ["east", "west"], "it has no pod in the mesh of stack west"),
     ],
 )
-def test_a_warning_names_what_failover_lacks(stacks: dict[str, Stack], exports, meshes, warning: str) -> None:
+def test_a_warning_names_what_failover_lacks(stacks: dict[str, Stack], export: str, meshes, warning: str) -> None:
     stacks["east"].settings["failover"] = {"web": ["west"], "cache": ["north"]}
-    stacks["west"].settings["peers"]["east"] = near("a", *exports)
+    stacks["west"].answers = {
+        "config/exported-services": [{"Services": [{"Name": export, "Consumers": [{"Peer": "east"}]}]}],
+        "config/service-intentions": [{"Name": "web", "Sources": [{"Peer": "east", "Action": "deny"}, {"Name": "*"}]}],
+    }
     for name in meshes:
         stacks[name].settings["meshNamespaces"] = ["shop"]
     printed = peer("east", "west")

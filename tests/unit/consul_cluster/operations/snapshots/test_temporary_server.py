@@ -48,7 +48,7 @@ STATEFUL_SET: dict[str, Any] = {
 
 
 def test_the_pod_has_what_the_platform_demands_and_nothing_by_which_others_find_a_server() -> None:
-    template = server_template(STATEFUL_SET, Naming("east", "shop").job_labels("east-temporary"))
+    template = server_template(STATEFUL_SET, Naming("east", "shop").workload_labels("east-temporary"))
     assert template["metadata"] == {
         "labels": {
             "app.kubernetes.io/name": "east-temporary",

@@ -38,7 +38,7 @@ HEALTHY = Answers(
     pods=dict.fromkeys(NAMES, RUNNING),
     agents=dict.fromkeys(NAMES, ANSWER),
     members=[member(name) for name in NAMES],
-    peers=[peer("consul-0"), peer("consul-1", leader=True), peer("consul-2")],
+    raft_peers=[peer("consul-0"), peer("consul-1", leader=True), peer("consul-2")],
 )
 
 
@@ -129,7 +129,7 @@ def test_servers_that_are_going_down_are_not_counted() -> None:
 def test_without_a_leader_nothing_can_be_written() -> None:
     agents = dict.fromkeys(NAMES, replace(ANSWER, knows_leader=False))
     peers = [peer(name) for name in NAMES[:3]]
-    found = status(cluster(), replace(HEALTHY, agents=agents, peers=peers, unready=["no answer within 5 s"]), NOW)
+    found = status(cluster(), replace(HEALTHY, agents=agents, raft_peers=peers, unready=["no answer within 5 s"]), NOW)
     assert not found.may_restart_servers
     (problem,) = found.problems
     assert problem.startswith("No server leads, so nothing can be written")
@@ -153,7 +153,7 @@ def test_the_advice_to_recover_needs_proof_that_no_server_leads(
 
 def test_a_leader_that_tells_nobody_who_votes_still_leads() -> None:
     agents = {**HEALTHY.agents, "consul-1": replace(ANSWER, leads=True)}
-    found = status(cluster(), replace(HEALTHY, agents=agents, peers=(), token_problem="no management token"), NOW)  # noqa: S106
+    found = status(cluster(), replace(HEALTHY, agents=agents, raft_peers=(), token_problem="no management token"), NOW)  # noqa: S106
     assert (found.leader, found.problems) == ("consul-1", ["no management token"])
 
 
@@ -184,7 +184,7 @@ def test_an_agent_outside_kubernetes_has_no_pod() -> None:
         ({"formed": False}, "The ConfigMap consul-formed is missing"),
         ({"update_problem": "The last pulumi up did not succeed"}, "The last pulumi up did not succeed"),
         ({"token_problem": "Consul lacks 1 of the 7 declared tokens"}, "Consul lacks 1 of the 7 declared tokens"),
-        ({"peers": [*HEALTHY.peers, peer("consul-3", voter=False)]}, "consul-3 is not declared"),
+        ({"raft_peers": [*HEALTHY.raft_peers, peer("consul-3", voter=False)]}, "consul-3 is not declared"),
         ({"agents": {"consul-0": replace(ANSWER, disk_used_percent=80)}}, "The disk of consul-0 is 80 % full"),
         ({"agents": {"consul-0": replace(ANSWER, version="1.22.5")}}, "different versions: 1.22.5, 1.22.6"),
         ({"agents": {"consul-0": replace(ANSWER, certificate_expiry=NOW)}}, f"consul-0 ends on {NOW:%F}"),
