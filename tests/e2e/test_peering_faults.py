@@ -22,11 +22,14 @@ pytestmark = pytest.mark.soak
 # Only east withdraws the instances of a silent peer: west's calls must go on.
 SILENCE_SECONDS = 10
 
-# A clock's round takes a second or two, and so does that of the other side.
-PROMPT_SECONDS = 5
+# A clock's round takes a second or two, on a busy machine several, and so does that of the other side.
+UNAFFECTED_SECONDS = 15
 
-# Consul's longest pause between two attempts is 64 s, and a dead connection is found after 40 s.
-BY_ITSELF_SECONDS = 130
+# Kubernetes waits 20 s before it restarts a container for the third time.
+RESTART_SECONDS = 45
+
+# After several elections, Consul pauses for 64 s between two attempts. It finds a dead connection after 40 s.
+ELECTIONS_SECONDS = 130
 
 
 @pytest.fixture(scope="module", params=["one Kubernetes", "two"])
@@ -66,7 +69,7 @@ def restore(site: Site, name: str) -> None:
 def healthy(pair: Pair) -> None:
     for site in pair:
         settings = site.stack.settings
-        site.consul.wait_healthy(settings["serverReplicas"], settings["clientReplicas"], 180)
+        site.consul.wait_healthy(int(settings["serverReplicas"]), int(settings["clientReplicas"]), 180)
 
 
 def wait_for_calls(pair: Pair) -> None:
@@ -113,23 +116,23 @@ def restored(site: Site) -> None:
     restore(site, "peered")
 
 
-# The fault, and for how long a side may report an instance that is gone.
+# The fault, and for how long a side may have no news, or report an instance that is gone.
 FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
-    "dialing server killed": (lambda pair: killed(pair.west), BY_ITSELF_SECONDS),
-    "accepting server killed": (lambda pair: killed(pair.east), BY_ITSELF_SECONDS),
-    "both servers killed": (lambda pair: killed(*pair), BY_ITSELF_SECONDS),
-    "a server's pod deleted": (lambda pair: pair.east.consul.kubectl("delete", "pod", "consul-0"), BY_ITSELF_SECONDS),
-    "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), BY_ITSELF_SECONDS),
-    "leader killed": (lambda pair: killed(pair.east), BY_ITSELF_SECONDS),
-    "leader frozen": (lambda pair: frozen(pair.east), BY_ITSELF_SECONDS),
-    "upgrade of one side": (lambda pair: pair.changing.update(image=toolchain.CONSUL_IMAGE), BY_ITSELF_SECONDS),
-    "rotation of the certificates": (rotated("certificates"), PROMPT_SECONDS),
-    "rotation of the gossip key": (rotated("gossip"), PROMPT_SECONDS),
-    "rotation of the CA": (rotated("ca"), PROMPT_SECONDS),
-    "rotation of the tokens": (rotated("tokens"), BY_ITSELF_SECONDS),
-    "rotation of the mesh's CA": (mesh_ca_rotated, BY_ITSELF_SECONDS),
-    "restore of the acceptor": (lambda pair: restored(pair.east), BY_ITSELF_SECONDS),
-    "restore of the dialer": (lambda pair: restored(pair.west), BY_ITSELF_SECONDS),
+    "dialing server killed": (lambda pair: killed(pair.west), RESTART_SECONDS),
+    "accepting server killed": (lambda pair: killed(pair.east), RESTART_SECONDS),
+    "both servers killed": (lambda pair: killed(*pair), RESTART_SECONDS),
+    "a server's pod deleted": (lambda pair: pair.east.consul.kubectl("delete", "pod", "consul-0"), RESTART_SECONDS),
+    "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), RESTART_SECONDS),
+    "leader killed": (lambda pair: killed(pair.east), RESTART_SECONDS),
+    "leader frozen": (lambda pair: frozen(pair.east), ELECTIONS_SECONDS),
+    "upgrade of one side": (lambda pair: pair.changing.update(image=toolchain.CONSUL_IMAGE), ELECTIONS_SECONDS),
+    "rotation of the certificates": (rotated("certificates"), UNAFFECTED_SECONDS),
+    "rotation of the gossip key": (rotated("gossip"), UNAFFECTED_SECONDS),
+    "rotation of the CA": (rotated("ca"), UNAFFECTED_SECONDS),
+    "rotation of the tokens": (rotated("tokens"), ELECTIONS_SECONDS),
+    "rotation of the mesh's CA": (mesh_ca_rotated, ELECTIONS_SECONDS),
+    "restore of the acceptor": (lambda pair: restored(pair.east), ELECTIONS_SECONDS),
+    "restore of the dialer": (lambda pair: restored(pair.west), ELECTIONS_SECONDS),
 }
 
 
@@ -141,7 +144,7 @@ def test_the_peering_comes_back_by_itself_and_no_call_fails(fault: str, pair: Pa
         cause(pair)
         time.sleep(3)
         healthy(pair)
-    assert max(lag.stale for lag in lags.values()) <= seconds
+    assert max(max(lag.gap, lag.stale) for lag in lags.values()) <= seconds
 
 
 def test_the_instances_of_a_silent_peer_stay_unless_they_are_withdrawn(pair: Pair) -> None:
