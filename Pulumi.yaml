@@ -237,7 +237,7 @@ config:
     description: The other Consul clusters with which this one shares services, by their names in DNS. `consul-cluster peer` then connects the two
     default: {}
   failover:
-    description: 'The peers that answer for a service, in this order, if it has no healthy instance here: for `NAME.query.consul`, and in the mesh'
+    description: 'The peers that answer for a service if it has no healthy instance here: for `NAME.query.consul`, and in the mesh'
     default: {}
   peerSilenceSeconds:
     description: After how many seconds without a connection to a peer its instances count as unhealthy here. With 0, they keep their last status

@@ -35,7 +35,7 @@ def load_balancer(cluster: LocalKubernetes, namespace: str) -> Generator[None]:
     consul, done = Consul(cluster.kubeconfig, namespace), threading.Event()
 
     def assign() -> None:
-        while not done.wait(1):
+        while not done.wait(5):
             for service in consul.objects("services"):
                 wanted = service["spec"].get("loadBalancerIP")
                 if wanted and not service["status"]["loadBalancer"]:
