@@ -48,7 +48,8 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
             prepare(site.cluster, site.apps.namespace)
         previous = {"image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}", "clientReplicas": 2}
         pair.changing.stack.configure(pair.changing.stack.settings | previous)
-        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS)
+        # A restore restarts the clients, and the only client would take the stores with it.
+        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS, clientReplicas=2)
         pair.west.update()
         for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
             stack.enter_context(running)

@@ -53,8 +53,8 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:
     """Yield the pods of these Deployments that are not ready, except those that are ending."""
     for name, pod in pods.items():
-        state = pod_state(pod)
-        if pod["metadata"]["labels"].get(NAME_LABEL) in deployments and state not in (READY, _ENDING):
+        belongs = pod["metadata"]["labels"].get(NAME_LABEL) in deployments
+        if belongs and (state := pod_state(pod)) not in (READY, _ENDING):
             yield f"{name}, a pod for the peers, is not ready: {state}"
 
 

@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.identity import CLIENT, COMPONENT_LABEL, SERVER
+from consul_cluster.identity import CLIENT, COMPONENT_LABEL, NAME_LABEL, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
-from consul_cluster.operations.status.pod_states import cannot_start
+from consul_cluster.operations.status.pod_states import cannot_start, not_ready
 from consul_cluster.operations.status.report import as_text, pod_state, status
 from tests.support.graph import development
 from tests.support.own_ca import own_ca
@@ -278,3 +278,16 @@ def test_a_ca_that_ends_soon() -> None:
 )
 def test_what_kubernetes_says_about_a_pod(pod: dict[str, Any] | None, state: str) -> None:
     assert pod_state(pod) == state
+
+
+def test_a_gateway_that_is_not_ready_is_a_problem_unless_it_is_ending() -> None:
+    def pod(workload: str, status: Any, **metadata: str) -> dict[str, Any]:
+        return {"metadata": {"labels": {NAME_LABEL: workload}, **metadata}, "status": status}
+
+    pods = {
+        "ready": pod("gateway", RUNNING["status"]),
+        "stuck": pod("gateway", {"phase": "Pending"}),
+        "ending": pod("gateway", {"phase": "Running"}, deletionTimestamp="2030-01-01T00:00:00Z"),
+        "other": pod("web", {"phase": "Pending"}),
+    }
+    assert [problem.partition(",")[0] for problem in not_ready(pods, ["gateway"])] == ["stuck"]
