@@ -31,7 +31,7 @@ def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
     register, proxy = mesh_sidecar(namespace="consul", image=toolchain.CONSUL_IMAGE).init_containers
     *_, program, template = register["command"]
     environment = {each["name"]: each.get("value", "") for each in register["env"]}
-    environment |= {"INSTANCE": "web-1", "SERVICE": "123", "DATACENTER": "dc1", "POD_IP": "10.0.0.1", "PORT": "80"}
+    environment |= {"PROXY_ID": "web-1", "SERVICE": "123", "DATACENTER": "dc1", "POD_IP": "10.0.0.1", "PORT": "80"}
     awk = [toolchain.binary("busybox"), "awk", program]
     text = subprocess.check_output(awk, input=template, env=environment | {"PWD": str(folder)} | pod, text=True)
     (folder / "envoy.yaml").write_text(text)

@@ -17,6 +17,7 @@ from consul_cluster.consul.prepared_queries import queries_file
 from consul_cluster.identity import PEER_WATCH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
+from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.naming import Naming
 from tests.support.consul import wait_for
@@ -90,19 +91,23 @@ def test_a_cluster_without_peering_needs_nothing(tmp_path: Path) -> None:
 
 
 @contextmanager
-def watching(agent: DevAgent, seconds: int) -> Generator[Path]:
+def watching(agent: DevAgent, seconds: int, heartbeat_seconds: int = 0) -> Generator[Path]:
     """Run the watch with its own token, and with a clock that is 20 times as fast. Yield its log."""
     settings = development(peers=PEERS, peer_silence_seconds=seconds, monitoring="operator", monitoring_namespace="m")
     rules = all_tokens(Naming("consul", "consul"), settings)[PEER_WATCH].rules
     agent.api.put("acl/policy", json={"Name": "watch", "Rules": rules}).raise_for_status()
     token = agent.api.put("acl/token", json={"Policies": [{"Name": "watch"}]}).json()["SecretID"]
     (file := agent.folder / "token").write_text(token)
-    fast = "sleep() { command sleep 0.25; }; date() { echo $(($(command date +%s) * 20)); }\n"
+    fast = """
+        sleep() { command sleep 0.25; }
+        date() { if [ "$1" = +%s ]; then echo $(($(command date +%s) * 20)); else command date "$@"; fi; }
+    """
     own = {
-        "PEERS": "north west",
+        "PEERS": "east west",
         "TIMEOUT": str(seconds),
         "WORK": str(agent.folder),
         "CONSUL_HTTP_TOKEN_FILE": str(file),
+        "HEARTBEAT_SECONDS": str(heartbeat_seconds),
     }
     with (
         (log := agent.folder / "log").open("w") as output,
@@ -136,7 +141,21 @@ def test_the_metric_of_the_alert_grows_only_while_the_peer_is_connected(agent: D
         before = counters()
         time.sleep(1)
         assert (counters(), [*before]) == (before, ["west"])
-    assert "The peer north is unknown\n" in log.read_text()
+    assert "The peer east is unknown\n" in log.read_text()
+
+
+def test_a_peer_that_has_connected_twice_is_not_silent(agent: DevAgent, tmp_path: Path) -> None:
+    """The end of its first connection makes the peering FAILING, although the second one works."""
+    with dev_agent(tmp_path / "old") as old, dev_agent(tmp_path / "new") as new:
+        connect(old, agent)
+        wait_for("connection", lambda: agent.api.get("peering/east").json()["State"] == "ACTIVE")
+        connect(new, agent)
+        wait_for("heartbeat", lambda: new.api.get("peering/west").json()["StreamStatus"]["LastHeartbeat"])
+        old.process.kill()
+        wait_for("wrong state", lambda: agent.api.get("peering/east").json()["State"] == "FAILING")
+        with watching(agent, 10, HEARTBEAT_SECONDS) as log:
+            wait_for("look", lambda: "The peer east" in log.read_text())
+        assert "The peer east is connected\n" in log.read_text()
 
 
 def test_the_instances_of_a_silent_peer_are_withdrawn(agent: DevAgent, tmp_path: Path) -> None:

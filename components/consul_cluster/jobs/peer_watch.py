@@ -14,6 +14,9 @@ from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, script_pod
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
 
+HEARTBEAT_SECONDS = 35
+"""For how long a heartbeat shows that a peer is connected. A peer sends one every 15 s."""
+
 
 def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
     """Create the Deployment, if the settings ask for it."""
@@ -23,6 +26,7 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
     environment = {
         "CONSUL_HTTP_ADDR": servers_url(naming),
         "PEERS": " ".join(settings.peers),
+        "HEARTBEAT_SECONDS": str(HEARTBEAT_SECONDS),
         "WORK": TEMPORARY_MOUNT["mount_path"],
         **token_environment(acl),
     }

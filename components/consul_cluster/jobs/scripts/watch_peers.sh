@@ -34,11 +34,15 @@ change() {
     done
 }
 
-# `state_of PEER`: print connected or silent; or unknown, without a peering or without a leader.
+# `state_of PEER`: print connected or silent; or unknown, without a peering or without a leader. Consul can call a working peering
+# FAILING, so a recent heartbeat counts too.
 state_of() {
-    printf %s "$peerings" | awk -F '"' -v peer="$1" '
+    recent=$(date -u -d "@$(($(date -u +%s) - HEARTBEAT_SECONDS))" +%FT%T)
+    printf %s "$peerings" | awk -F '"' -v peer="$1" -v recent="$recent" '
         /^        "Name"/ { name = $4 }
-        /^        "State"/ && name == peer { state = $4 == "ACTIVE" ? "connected" : "silent" }
+        name != peer { next }
+        /^        "State"/ { state = $4 == "ACTIVE" ? "connected" : "silent" }
+        /^            "LastHeartbeat"/ && $4 > recent { state = "connected" }
         END { print state ? state : "unknown" }'
 }
 

@@ -58,9 +58,11 @@ def end(side: Side) -> bool:
 
 
 def _has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
-    """Return whether a peering has received something between two looks. It is ACTIVE also while it is dying. Pure."""
-    received = [each.get("StreamStatus", {}).get("LastReceive") for each in (before, now)]
-    return now.get("State") == _ACTIVE and received[0] != received[1]
+    """Return whether a peering has heard from the peer between two looks. Its state alone does not tell. Pure."""
+    # An error counts as something received, but ends the state ACTIVE.
+    time_of = "LastReceive" if now.get("State") == _ACTIVE else "LastHeartbeat"
+    first, second = (each.get("StreamStatus", {}).get(time_of) for each in (before, now))
+    return second not in (None, first)
 
 
 def _roles(first: Side, second: Side) -> tuple[Side, Side]:

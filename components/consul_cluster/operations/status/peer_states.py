@@ -5,11 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
+from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.json_model import JsonModel
-
-# A peer sends a heartbeat every 15 s. A connection that has died is ACTIVE for some more time.
-_SILENT_AFTER = timedelta(seconds=35)
 
 _MEND = "consul-cluster peer STACK OTHER"
 
@@ -47,7 +45,9 @@ def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator
         heard = max((datetime.fromisoformat(time) for time in times if time), default=None)
         # Go writes the year 1 for no time.
         heard = heard if heard and heard.year > 1 else None
-        state = "connected" if active and (not heard or peerings.now - heard < _SILENT_AFTER) else "silent"
+        # A dead connection is ACTIVE for a while, and a working one can be FAILING: docs/adr/0042-peering.md.
+        connected = peerings.now - heard < timedelta(seconds=HEARTBEAT_SECONDS) if heard else active
+        state = "connected" if connected else "silent"
         state = "ended" if found["State"] in ("TERMINATED", "DELETING") else state
         yield PeerStatus(name=name, state=state, last_heard=heard, imports=sorted(stream["ImportedServices"] or ()))
 

@@ -29,6 +29,8 @@ class Stack:
     context: str | None = None
     host: str = "10.0.0.1"
     refusal: str = ""
+    state: str = "ACTIVE"
+    news: tuple[str, ...] = ("LastReceive",)
     peerings: dict[str, dict[str, Any]] = field(default_factory=dict)
     answers: dict[str, Any] = field(default_factory=dict)
     changes: list[str] = field(default_factory=list)
@@ -39,7 +41,7 @@ class Stack:
             self.changes.append(f"delete {path.partition('/')[2]}")
             del self.peerings[path.partition("/")[2]]
         if path == "peerings":
-            stream = {"StreamStatus": {"LastReceive": next(MESSAGES)}}
+            stream = {"StreamStatus": dict.fromkeys(self.news, next(MESSAGES))}
             return [each | {"Name": name} | stream for name, each in self.peerings.items()]
         return {"Servers": [{"Address": f"{self.host}:8300"}]} if "raft" in path else self.answers.get(path, [])
 
@@ -48,7 +50,7 @@ class Stack:
             raise OperationError(self.refusal)
         dials = "PeeringToken" in body
         self.changes.append(f"{'dial' if dials else 'accept'} {body['PeerName']}")
-        self.peerings[body["PeerName"]] = peering(dials=dials)
+        self.peerings[body["PeerName"]] = peering(self.state, dials=dials)
         self.addresses = body.get("ServerExternalAddresses", [])
         return {"PeeringToken": "secret"}
 
@@ -115,6 +117,13 @@ def test_a_peering_is_deleted_only_if_it_cannot_be_mended(stacks: dict[str, Stac
     stacks["east"].peerings, stacks["west"].peerings = {"west": east} if east else {}, {"east": west} if west else {}
     peer("east", "west")
     assert changes(stacks) == expected
+
+
+@pytest.mark.parametrize(("news", "code"), [(("LastReceive",), 1), (("LastReceive", "LastHeartbeat"), 0)])
+def test_a_failing_peering_works_if_heartbeats_arrive(stacks: dict[str, Stack], monkeypatch, news, code: int) -> None:
+    monkeypatch.setattr("consul_cluster.operations.peering.handshake._TIMEOUT_SECONDS", 0)
+    stacks["east"].state, stacks["east"].news = "FAILING", news
+    assert ("did not hear from west" in peer("east", "west", code=code)) == bool(code)
 
 
 @pytest.mark.parametrize(("host", "fixed"), [("10.0.0.1", []), ("[fd00::1]", ["[fd00::1]:8503"])])
