@@ -26,8 +26,9 @@ def peer(
 ) -> None:
     """Connect the Consul clusters of two stacks as peers, or mend their peering.
 
-    Each stack must have the other in its setting peers, and be up to date. The command is safe to repeat, with the
-    stacks in any order. Run it again whenever status says so.
+    Each stack must have the other in its setting peers, and be up to date: see docs/peering.md.
+
+    The command is safe to repeat, with the stacks in any order. Run it again whenever status says so.
     """
     options = {"--contexts": contexts, "--names": names, "--components": components, "--namespaces": namespaces}
     one, other = map(Place, (first, second), *(_two(option, text) for option, text in options.items()))

@@ -29,7 +29,7 @@ def shake_hands(first: Side, second: Side) -> None:
     """
     acceptor, dialer = _roles(first, second)
     for attempt in range(1, _ATTEMPTS + 1):
-        print(f"Stack {dialer.stack} calls the servers of stack {acceptor.stack}", flush=True)
+        print(f"Stack {dialer.stack} dials, and stack {acceptor.stack} accepts", flush=True)
         try:
             _exchange_secret(acceptor, dialer)
             looks = [(side, side.peering()) for side in (acceptor, dialer)]

@@ -71,7 +71,7 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
 def as_line(peer: PeerStatus) -> str:
     """Return a peer's line in the summary."""
     details = f", {_heard(peer)}" if peer.state in ("connected", "silent") else ""
-    exports = f"; it exports {', '.join(peer.imports)}" if peer.imports else ""
+    exports = f"; imported: {', '.join(peer.imports)}" if peer.imports else ""
     return f"Peer      {peer.name} is {peer.state}{details}{exports}"
 
 

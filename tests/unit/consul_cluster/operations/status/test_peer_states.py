@@ -28,7 +28,7 @@ def peerings(state: str, heartbeat: int | None, received: int | None) -> Peering
 @pytest.mark.parametrize(
     ("answer", "line", "problem"),
     [
-        (peerings("ACTIVE", 14, 14), "connected, last heard 2030-01-01 11:59:46 UTC; it exports db, web", ""),
+        (peerings("ACTIVE", 14, 14), "connected, last heard 2030-01-01 11:59:46 UTC; imported: db, web", ""),
         (peerings("ACTIVE", None, 1), "connected, last heard 2030-01-01 11:59:59", ""),
         (peerings("ACTIVE", 38, 38), "silent, last heard 2030-01-01 11:59:22", "here keep their last status"),
         (peerings("FAILING", 9, 9), "connected, last heard 2030-01-01 11:59:51", ""),
