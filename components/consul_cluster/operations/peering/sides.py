@@ -53,11 +53,12 @@ def peer_name(here: Place, other: Place) -> str:
     matching = [name for name, peer in peers.items() if peer["namespace"] == namespace and not other.name]
     name = other.usual_name if other.usual_name in peers else next(iter(matching), None)
     if name is None:
-        known = f"It has {', '.join(peers)}: if one of them means that cluster, name it with --names. Otherwise add"
-        raise OperationError(
-            f"The setting peers of stack {here.stack} has no entry {other.usual_name}. {known if peers else 'Add'} the "
-            f"entry, and run pulumi up --stack {here.stack}"
+        add = f"add the entry, and run pulumi up --stack {here.stack}"
+        choose = (
+            f"if one of {', '.join(peers)} means stack {other.stack}, pass it in --names, in the order of the stacks"
         )
+        remedy = choose if peers and other.name else f"{choose}; otherwise {add}" if peers else add
+        raise OperationError(f"The setting peers of stack {here.stack} has no entry {other.usual_name}: {remedy}")
     if peers[name]["namespace"] not in ("", namespace):
         raise OperationError(
             f"The setting peers.{name}.namespace of stack {here.stack} is {peers[name]['namespace']}, but stack "
@@ -78,7 +79,10 @@ def side(here: Place, other: Place, peer: str) -> Side:
                 "the order of the stacks"
             ) from None
         where = f"the context {here.context}" if here.context else "kubectl's current context (see --contexts)"
-        raise OperationError(f"No server of stack {here.stack} answers in {where}. {error}") from None
+        raise OperationError(
+            f"No server of stack {here.stack} answers in {where}. If the context is right, run consul-cluster status "
+            f"{here.stack}. {error}"
+        ) from None
 
 
 def _runs_in(place: Place, context: str | None) -> bool:

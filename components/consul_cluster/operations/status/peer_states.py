@@ -9,7 +9,7 @@ from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.json_model import JsonModel
 
-_MEND = "consul-cluster peer STACK OTHER"
+_MEND = "consul-cluster peer with the names of both stacks"
 
 
 @dataclass(frozen=True)

@@ -136,7 +136,7 @@ def test_only_addresses_of_ipv6_are_fixed(stacks: dict[str, Stack], host: str, f
 def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Stack]) -> None:
     stacks["east"].settings = {"peers": {"north": near("c"), "us": near("b")}}
     stacks["west"].settings = {"peers": {"eu": FAR}}
-    assert "It has eu: if one of them means that cluster, name it with --names" in peer("east", "west", code=1)
+    assert "if one of eu means stack east, pass it in --names" in peer("east", "west", code=1)
     peer("east", "west", "--names", "eu,")
     assert changes(stacks) == [["accept us"], ["dial eu"]]
 
@@ -144,8 +144,9 @@ def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Sta
 @pytest.mark.parametrize(
     ("peers", "arguments", "message"),
     [
-        ({}, ["east", "west"], "has no entry west. Add the entry, and run pulumi up --stack east"),
+        ({}, ["east", "west"], "has no entry west: add the entry, and run pulumi up --stack east"),
         ({"west": near("c")}, ["east", "west"], "is c, but stack west has the namespace b"),
+        ({"west": FAR}, ["east", "west", "--names", "west,east"], "pass it in --names, in the order of the stacks"),
         ({"west": FAR}, ["east", "east"], "are the same cluster"),
         ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
         ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "Stack east is in the context one, not in two"),
