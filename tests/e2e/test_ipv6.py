@@ -121,6 +121,8 @@ def test_peers_connect_again_after_a_restart(cluster: LocalKubernetes, tmp_path:
         site.update()
     pair.peer()
     east, west = (site.apps for site in pair)
-    with clocks(pair), running_stores(east, 1), running_caller(west), no_call_fails(west), ticking(pair):
-        for site in pair:
-            site.consul.kubectl("delete", "pod", "consul-0")
+    with clocks(pair), running_stores(east, 1), running_caller(west):
+        with no_call_fails(west), ticking(pair):
+            for site in pair:
+                site.consul.kubectl("delete", "pod", "consul-0")
+        assert "warning" not in pair.peer()

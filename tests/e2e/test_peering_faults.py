@@ -186,8 +186,8 @@ def test_the_command_mends_an_older_secret(pair: Pair) -> None:
     with ticking(pair):
         restore(pair.west, "older")
         killed(pair.west)
+        wait_for("message", lambda: "The peer east is silent" in pair.west.status(), 120)
         wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))
-        assert "The peer east is silent" in pair.west.status()
         pair.peer()
 
 

@@ -13,8 +13,11 @@ from consul_cluster.operations.server import selector
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, EXPORTS, INTENTIONS
 
-# Print those of the addresses $2, … that accept no connection at the port $1.
-_UNREACHED = 'port=$1; shift; for host; do nc -z -w 3 "$host" "$port" || echo "$host"; done'
+# Print the arguments, each HOST:PORT, that accept no connection.
+_UNREACHED = """for target; do
+    [ "$(curl --silent --noproxy '*' --max-time 3 --output /dev/null --write-out '%{num_connects}' "$target")" != 0 ] ||
+        echo "$target"
+done"""
 
 
 def failover_gaps(here: Side, there: Side) -> Iterator[str]:
@@ -63,18 +66,20 @@ def _may_be_called(there: Side, service: str) -> bool:
 
 def _route_gaps(here: Side, there: Side) -> Iterator[str]:
     """Call the peer's gateways from a pod in the mesh. Raises OperationError if there is none."""
-    gateways = [each["Service"]["Address"] for each in there.server.call(f"health/service/{GATEWAY_SERVICE}?passing")]
+    hosts = [each["Service"]["Address"] for each in there.server.call(f"health/service/{GATEWAY_SERVICE}?passing")]
+    gateways = [f"[{host}]:{MESH_PORT}" if ":" in host else f"{host}:{MESH_PORT}" for host in hosts]
     if not gateways:
         raise OperationError(f"No gateway is healthy: run consul-cluster status {there.stack}")
     for namespace in here.cluster.settings["meshNamespaces"]:
         mesh = replace(here.server, naming=replace(here.cluster.naming, namespace=namespace))
         for pod in mesh.objects("pods", selector(LABELS), "--field-selector=status.phase=Running"):
             name, container = pod["metadata"]["name"], f"--container={container_name(here.cluster.naming)}"
-            script = ("sh", "-c", _UNREACHED, "sh", str(MESH_PORT), *gateways)
-            if unreached := mesh.kubectl("exec", name, container, "--", *script).split():
+            if unreached := mesh.kubectl(
+                "exec", name, container, "--", "sh", "-c", _UNREACHED, "sh", *gateways
+            ).split():
                 yield (
                     f"calls in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} does "
-                    f"not reach port {MESH_PORT} of the gateways {', '.join(unreached)}. It needs a route to these "
+                    f"not reach the gateways {', '.join(unreached)}. It needs a route to these "
                     f"pods, and peers.{there.peer} of stack {there.stack} must cover its address"
                 )
             return
