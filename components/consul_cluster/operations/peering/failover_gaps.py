@@ -30,7 +30,10 @@ def failover_gaps(here: Side, there: Side) -> Iterator[str]:
 
 
 def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
-    exported = [each for each in services if _is_exported(there, each)]
+    if not services:
+        return
+    exports = _exported(there)
+    exported = [each for each in services if exports & {each, ANY_SERVICE}]
     for service in (each for each in services if each not in exported):
         yield f"{service} cannot fail over: add it to peers.{there.peer}.exports of stack {there.stack}"
     if not exported or not here.cluster.settings.get("meshNamespaces"):
@@ -38,10 +41,11 @@ def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
     if not there.cluster.settings.get("meshNamespaces"):
         yield f"calls in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
         return
+    allowed = _callable(there)
     for service in exported:
         if not there.server.call(f"health/connect/{service}"):
             yield f"calls in the mesh cannot fail over to {service}: it has no pod in the mesh of stack {there.stack}"
-        if not _may_be_called(there, service):
+        if not allowed & {service, ANY_SERVICE}:
             yield (
                 f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
                 f"{there.peer}/CALLER to its setting intentions.{service}"
@@ -49,19 +53,19 @@ def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
     yield from _route_gaps(here, there)
 
 
-def _is_exported(there: Side, service: str) -> bool:
+def _exported(there: Side) -> set[str]:
+    """Return the services that a side exports to its peer; ANY_SERVICE stands for all."""
     exports = (each for entry in there.server.call(f"config/{EXPORTS}") for each in entry.get("Services") or ())
-    consumers = (
-        consumer for each in exports if each["Name"] in (service, ANY_SERVICE) for consumer in each["Consumers"]
-    )
-    return any(consumer.get("Peer") == there.peer for consumer in consumers)
+    return {each["Name"] for each in exports if any(one.get("Peer") == there.peer for one in each["Consumers"])}
 
 
-def _may_be_called(there: Side, service: str) -> bool:
-    """Return whether an intention allows a caller at the peer to call a service, at least for some requests."""
-    entries = (each for each in there.server.call(f"config/{INTENTIONS}") if each["Name"] in (service, ANY_SERVICE))
-    sources = (source for entry in entries for source in entry["Sources"])
-    return any(source.get("Peer") == there.peer and source.get("Action") != "deny" for source in sources)
+def _callable(there: Side) -> set[str]:
+    """Return the services that an intention opens to a caller at the peer, at least for some requests."""
+    return {
+        entry["Name"]
+        for entry in there.server.call(f"config/{INTENTIONS}")
+        if any(source.get("Peer") == there.peer and source.get("Action") != "deny" for source in entry["Sources"])
+    }
 
 
 def _route_gaps(here: Side, there: Side) -> Iterator[str]:
