@@ -84,9 +84,9 @@ class Consul:
             for status in pod["status"].get("containerStatuses", [])  # a new pod has none
         }
 
-    def node(self, agent: str) -> str:
-        """Return the name of the node on which an agent's pod is."""
-        (node,) = [pod["spec"]["nodeName"] for pod in self.agents() if pod["metadata"]["name"] == agent]
+    def node(self, name: str) -> str:
+        """Return the name of the node on which a pod is."""
+        (node,) = [pod["spec"]["nodeName"] for pod in self.objects("pods") if pod["metadata"]["name"] == name]
         return node
 
     def nodes(self) -> list[str]:

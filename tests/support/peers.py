@@ -177,7 +177,7 @@ def servers_blocked(pair: Pair) -> AbstractContextManager[None]:
 def blocked(namespace: Consul, name: str, cluster: LocalKubernetes, port: int) -> Generator[None]:
     """Drop the packets of a pod's connections to a port, at its node."""
     fleet, address = cluster.fleet, namespace.address(name)
-    host = namespace.kubectl("get", "pod", name, "--output=jsonpath={.spec.nodeName}")
+    host = namespace.node(name)
     (node,) = (fleet.worker(each) for each in fleet.nodes if each.name == host)
     rules = [f"PREROUTING -p tcp {way} {port} -j DROP" for way in (f"-s {address} --dport", f"-d {address} --sport")]
     for rule in rules:
