@@ -250,7 +250,9 @@ ANYTIME = [
     Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True),
     Fault("20 % loss at the leader's node for 20 s", 3, lossy, hits_node=True),
     Fault("leader's node powered off", 5, powered_off, hits_node=True),
-    Fault("all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), short=True),
+    Fault(
+        "all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), short=True, single_goal=10
+    ),
     Fault(
         "all servers deleted",
         10,
