@@ -91,6 +91,7 @@ def test_nobody_can_run_a_command_through_consul(consul: Consul) -> None:
     assert "0 / 0 node(s) completed / acknowledged" in consul.consul("exec", "-wait=1s", "id", check=False)
 
 
+@pytest.mark.soak
 def test_a_services_token_is_revoked_when_it_is_no_longer_declared(stack: Stack, consul: Consul) -> None:
     before = consul.uids()
     tokens = stack.settings["serviceTokens"]
@@ -111,6 +112,7 @@ def test_a_services_token_is_revoked_when_it_is_no_longer_declared(stack: Stack,
     assert after == before, "an agent was restarted"
 
 
+@pytest.mark.soak
 def test_a_token_that_was_made_by_hand_stays_and_lost_tokens_are_made_again(stack: Stack, consul: Consul) -> None:
     tokens: list[dict[str, str]] = json.loads(consul.consul("acl", "token", "list", "-format=json"))
     # Without a management token, Consul could not be repaired.
@@ -136,6 +138,7 @@ def test_a_token_that_was_made_by_hand_stays_and_lost_tokens_are_made_again(stac
     stack.preview("--expect-no-changes")
 
 
+@pytest.mark.soak
 def test_a_lost_management_token_comes_back_with_the_next_leader(stack: Stack, consul: Consul) -> None:
     own, other = (
         json.loads(consul.consul("acl", "token", *arguments, "-format=json"))

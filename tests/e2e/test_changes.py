@@ -35,6 +35,7 @@ def test_an_upgrade_restarts_one_server_at_a_time(stack: Stack, consul: Consul, 
     assert {server["spec"]["containers"][0]["image"] for server in consul.agents("server")} == {toolchain.CONSUL_IMAGE}
 
 
+@pytest.mark.soak
 def test_servers_scale_up_and_down_with_every_key(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     before = consul.uids()
     with writes(stack, consul):

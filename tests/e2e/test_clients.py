@@ -43,6 +43,7 @@ def times_waited(consul: Consul, client: str) -> int:
     return consul.kubectl("logs", client).count("Waiting for a server at https://consul-ui.")
 
 
+@pytest.mark.soak
 def test_clients_scale_up_and_down(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     servers = consul.uids("server")
     for clients in (4, 3):

@@ -43,6 +43,7 @@ def test_each_server_finds_its_own_data_after_all_pods_are_deleted_at_once(consu
     assert bound(consul) == volumes
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_servers_that_stop_at_once_never_leave_one_that_acknowledges_alone(consul: Consul) -> None:
     with consul.cordoned(consul.nodes()):
@@ -91,6 +92,7 @@ def test_a_killed_server_comes_back(cluster: LocalKubernetes, consul: Consul, wh
     assert consul.consul("kv", "get", "while/dead", pod=victim) == f"{victim}\n"
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_a_server_whose_disk_is_lost_gets_everything_from_the_leader(cluster: LocalKubernetes, consul: Consul) -> None:
     before = node_ids(consul)["consul-2"]

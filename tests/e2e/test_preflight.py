@@ -31,6 +31,7 @@ def zombies(consul: Consul) -> list[int]:
     return [int(consul.run(client, "sh", "-c", count)) for client in ("consul-client-1", "consul-client-2")]
 
 
+@pytest.mark.soak
 def test_a_server_that_is_away_keeps_its_vote(stack: Stack, consul: Consul) -> None:
     with consul.without("consul-0"):
         wait_for("a dead server", lambda: consul.member("consul-0", pod="consul-1").status == "failed")
@@ -132,6 +133,7 @@ def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) 
     consul.consul("kv", "delete", "-recurse", "while/")
 
 
+@pytest.mark.soak
 def test_up_restores_the_servers_that_somebody_removed(stack: Stack, consul: Consul) -> None:
     consul.kubectl("scale", "statefulset", "consul", "--replicas=2")
     wait_for("end of consul-2", lambda: "consul-2" not in consul.uids())

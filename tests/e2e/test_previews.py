@@ -65,6 +65,7 @@ def test_after_an_interrupted_update_the_running_servers_are_counted(
             stack.preview("--refresh=false")
 
 
+@pytest.mark.soak
 def test_servers_that_differ_from_the_state_need_another_check(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
