@@ -53,11 +53,11 @@ def peer_name(here: Place, other: Place) -> str:
     matching = [name for name, peer in peers.items() if peer["namespace"] == namespace and not other.name]
     name = other.usual_name if other.usual_name in peers else next(iter(matching), None)
     if name is None:
-        add = f"add the entry, and run pulumi up --stack {here.stack}"
-        choose = (
-            f"if one of {', '.join(peers)} means stack {other.stack}, pass it in --names, in the order of the stacks"
-        )
-        remedy = choose if peers and other.name else f"{choose}; otherwise {add}" if peers else add
+        remedy = f"add the entry, and run pulumi up --stack {here.stack}"
+        if peers:
+            names = ", ".join(peers)
+            choose = f"if one of {names} means stack {other.stack}, pass it in --names, in the order of the stacks"
+            remedy = choose if other.name else f"{choose}; otherwise {remedy}"
         raise OperationError(f"The setting peers of stack {here.stack} has no entry {other.usual_name}: {remedy}")
     if peers[name]["namespace"] not in ("", namespace):
         raise OperationError(
