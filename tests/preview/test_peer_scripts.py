@@ -171,7 +171,7 @@ def test_the_instances_of_a_silent_peer_are_withdrawn(agent: DevAgent, tmp_path:
     # More than one transaction holds.
     true = Counter(passing=130, warning=1, critical=1)
     register(agent, 0, "passing")
-    with dev_agent(tmp_path / "west") as west, watching(agent, 10):
+    with dev_agent(tmp_path / "west") as west:
         for node, status in enumerate(true.elements()):
             register(west, node, status)
         connect(agent, west)
@@ -185,10 +185,10 @@ def test_the_instances_of_a_silent_peer_are_withdrawn(agent: DevAgent, tmp_path:
         }
         check = {key: value for key, value in check.items() if value and key != "Definition"}
         agent.api.put("txn", json=[{"Check": {"Verb": "set", "Check": check}}]).raise_for_status()
-        for file in agent.folder.glob("west.*"):
-            file.unlink()
-        wait_for("correction", lambda: statuses() == true)
+        assert statuses() != true
 
-        west.process.kill()
-        wait_for("withdrawal", lambda: statuses() == Counter(critical=true.total()))
+        with watching(agent, 10):
+            wait_for("correction", lambda: statuses() == true)
+            west.process.kill()
+            wait_for("withdrawal", lambda: statuses() == Counter(critical=true.total()))
         assert statuses("") == Counter(passing=1)
