@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.consul import wait_for
 from tests.support.mesh import STORES, no_call_fails, prepare, running_caller, running_stores
-from tests.support.operations import consul_cluster
+from tests.support.operations import consul_cluster, kubectl_wrapped
 from tests.support.peers import ADDRESSES, Pair, Site, add_meshes, sites
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -66,12 +66,9 @@ def test_only_the_peers_servers_reach_the_port(pair: Pair) -> None:
 @pytest.mark.soak
 def test_the_handshake_repeats_in_any_order_and_shows_no_secret(pair: Pair, tmp_path) -> None:
     stack, calls = pair.east.stack, tmp_path / "calls"
-    (tmp_path / "kubectl").write_text(f'#!/bin/sh\necho "$@" >>{calls}\nPATH=${{PATH#*:}} exec kubectl "$@"\n')
-    (tmp_path / "kubectl").chmod(0o755)
-    (before,), path = pair.east.api("peerings"), stack.environment["PATH"]
-    stack.environment["PATH"] = f"{tmp_path}:{path}"
-    printed = consul_cluster(stack, "peer", "west", "east")
-    stack.environment["PATH"] = path
+    (before,) = pair.east.api("peerings")
+    with kubectl_wrapped(stack, tmp_path, f'echo "$@" >>{calls}; exec kubectl "$@"'):
+        printed = consul_cluster(stack, "peer", "west", "east")
     assert [each["ID"] for each in pair.east.api("peerings")] == [before["ID"]]
     assert "peering/establish" in calls.read_text()
     # The base64 of {"CA":, with which every peering token begins.

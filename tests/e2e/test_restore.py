@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.consul import Consul, wait_for
-from tests.support.operations import consul_cluster, killed
+from tests.support.operations import consul_cluster, killed, kubectl_wrapped
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import Stack
 
@@ -63,6 +63,7 @@ head -c 500000 /dev/zero >/tmp/odd
 send /tmp/odd 'kv/odd/large%20value?flags=7'
 rm /tmp/odd
 """
+LOSE_INPUT = 'case "$*" in */v1/kv/odd/large*) head -c 1000 | kubectl "$@" ;; *) kubectl "$@" ;; esac'
 
 
 def test_keys_of_any_name_and_size_are_restored(consul: Consul, stack: Stack, tmp_path: Path) -> None:
@@ -73,7 +74,11 @@ def test_keys_of_any_name_and_size_are_restored(consul: Consul, stack: Stack, tm
     assert len(json.loads(before)) == len(names) + 1
     consul_cluster(stack, "snapshot", stack.name, tmp_path / "odd.snap")
     consul.consul("kv", "delete", "-recurse", "odd/")
-    consul_cluster(stack, "restore", stack.name, tmp_path / "odd.snap", "--prefix", "odd/", "--yes")
+    restore = ("restore", stack.name, tmp_path / "odd.snap", "--prefix", "odd/", "--yes")
+    with kubectl_wrapped(stack, tmp_path, LOSE_INPUT):
+        assert "Only 1000 of 500000 bytes have reached the pod" in consul_cluster(stack, *restore, check=False)
+    assert "large value" not in consul.consul("kv", "export", "odd/")
+    consul_cluster(stack, *restore)
     assert consul.consul("kv", "export", "odd/") == before
     consul.consul("kv", "delete", "-recurse", "odd/")
 

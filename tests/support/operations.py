@@ -34,6 +34,19 @@ def consul_cluster(stack: Stack, *arguments: str | Path, check: bool | None = Tr
     return result.stdout + result.stderr
 
 
+@contextmanager
+def kubectl_wrapped(stack: Stack, folder: Path, script: str) -> Generator[None]:
+    """Let a shell script stand for kubectl in the commands of a stack. In it, `kubectl` is the real one."""
+    (folder / "kubectl").write_text(f"#!/bin/sh\nPATH=${{PATH#*:}}\n{script}\n")
+    (folder / "kubectl").chmod(0o755)
+    path = stack.environment["PATH"]
+    stack.environment["PATH"] = f"{folder}:{path}"
+    try:
+        yield
+    finally:
+        stack.environment["PATH"] = path
+
+
 def rotate(stack: Stack, key: str) -> tuple[str, ...]:
     """Return the arguments of the command that rotates a key of a stack."""
     return ("rotate", key, stack.name, "--yes", "--config-file", str(stack.settings_file))

@@ -21,8 +21,16 @@ _MOST_OPERATIONS = 64
 # How many requests there are for each line that shows the progress.
 _REQUESTS_PER_LINE = 10
 
-# `api` reads the token from its standard input.
-_SEND = 'api --show-error --fail-with-body --request PUT --data-binary @/dev/fd/3 "$1" 3<&0'
+# Consul would store a part of a value as well, and `kubectl exec` can lose input without an error,
+# https://github.com/kubernetes/kubernetes/issues/112834
+_SEND = """
+file=$(mktemp)
+trap 'rm "$file"' EXIT
+cat >"$file"
+size=$(wc -c <"$file")
+[ "$size" = "$2" ] || { echo "Only $size of $2 bytes have reached the pod" >&2; exit 1; }
+api --show-error --fail-with-body --request PUT --data-binary "@$file" "$1"
+"""
 
 _REMEDY = "Nothing was changed. Use a longer PREFIX that leaves the key out, or restore all data"
 
@@ -94,7 +102,7 @@ def write_keys(server: Server, writes: Sequence[Request], backup: Path) -> None:
     written, total = 0, sum(request.keys for request in writes)
     try:
         for number, request in enumerate(writes, 1):
-            server.run(_SEND, server.url(request.path), stdin=request.body)
+            server.run(_SEND, server.url(request.path), str(len(request.body)), stdin=request.body)
             written += request.keys
             if number % _REQUESTS_PER_LINE == 0 or written == total:
                 print(f"{written} of {total} keys are written", flush=True)

@@ -80,8 +80,8 @@ class FakeServer(Server):
 
     def run(self, script: str, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
         """Accept a request."""
-        assert arguments == ("http://127.0.0.1:8500/v1/txn",)
         assert isinstance(stdin, bytes)
+        assert arguments == ("http://127.0.0.1:8500/v1/txn", str(len(stdin)))
         if len(self.bodies) == self.accepts:
             raise OperationError("No cluster leader")
         self.bodies.append(stdin)
