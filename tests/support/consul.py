@@ -9,12 +9,17 @@ from collections.abc import Callable, Collection, Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple, TypeVar
 
 from tools import toolchain
 
 T = TypeVar("T")
+
+# Rarely, `kubectl exec` loses its input without an error: https://github.com/kubernetes/kubernetes/issues/112834
+_LOST = "the input is lost"
+_WITH_INPUT = ("sh", "-c", f'read -r _ || exec echo {_LOST}; exec "$@"', "sh")
 
 
 class Member(NamedTuple):
@@ -129,9 +134,12 @@ class Consul:
             watching.result()
 
     def run(self, pod: str, *command: str, check: bool = True, stdin: str | None = None) -> str:
-        """Run a command in a pod and return what it prints."""
-        interactive = ["--stdin"] if stdin is not None else []
-        return self.kubectl("exec", *interactive, pod, "--", *command, check=check, stdin=stdin)
+        """Run a command in a pod and return what it prints. If `stdin` does not arrive, send it once more."""
+        if stdin is None:
+            return self.kubectl("exec", pod, "--", *command, check=check)
+        send = partial(self.kubectl, "exec", "-i", pod, "--", *_WITH_INPUT, *command, check=check, stdin=f"\n{stdin}")
+        printed = send()
+        return send() if printed.startswith(_LOST) else printed
 
     def consul(self, *arguments: str, pod: str = "consul-0", check: bool = True, stdin: str = "") -> str:
         """Run a consul command in a pod with the management token, and return what it prints."""

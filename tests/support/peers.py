@@ -5,7 +5,6 @@ from bisect import bisect_right
 from collections.abc import Generator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from dataclasses import dataclass
-from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -197,9 +196,7 @@ def clocks(pair: Pair) -> Generator[None]:
         for site in pair:
             token = site.api("acl/token", "PUT", {"Policies": [{"Name": "global-management"}]})["SecretID"]
             stack.enter_context(running(site.consul, pod("clock", IDLE, labels=INSIDE)))
-            # Rarely, `kubectl exec` succeeds without passing its input on.
-            write = ("clock", "sh", "-c", "cat >/tmp/header; find /tmp/header -size +0")
-            wait_for("token in the pod", partial(site.consul.run, *write, stdin=f"X-Consul-Token: {token}"))
+            site.consul.run("clock", "sh", "-c", "cat >/tmp/header", stdin=f"X-Consul-Token: {token}")
         yield
 
 
