@@ -139,12 +139,16 @@ def check_context(stack: str, cluster: RecordedCluster, trusted: str, context: s
     """Raise OperationError if a server that trusts the CA certificates `trusted` does not belong to the cluster."""
     # During a rotation of the CA, the pod's file and the state may differ by one CA.
     if not any(certificate.strip() in trusted for certificate in cluster.ca_certificates.values()):
-        where = f"the context {context}" if context else "kubectl's current context"
         how = "--contexts" if context else "kubectl config use-context CONTEXT"
         raise OperationError(
-            f"The namespace {cluster.naming.namespace} of {where} has another Consul cluster than stack {stack}: "
-            f"select the stack's Kubernetes cluster with {how}"
+            f"The namespace {cluster.naming.namespace} of {in_words(context)} has another Consul cluster than stack "
+            f"{stack}: select the stack's Kubernetes cluster with {how}"
         )
+
+
+def in_words(context: str | None) -> str:
+    """Return what a message calls a context of kubectl. Pure."""
+    return f"the context {context}" if context else "kubectl's current context"
 
 
 def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:

@@ -8,12 +8,9 @@ from typing import Any
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from consul_cluster.consul.mesh_entries import MARK
 from consul_cluster.operations.peering.sides import Side
+from consul_cluster.operations.status.answers import peerings_of
+from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, peer_states
 from consul_cluster.operations.terminal import OperationError
-
-_ACTIVE = "ACTIVE"
-
-# Consul takes no new secret for a peering in these states.
-_ENDED = ("TERMINATED", "DELETING")
 
 # A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
 _TIMEOUT_SECONDS = 180
@@ -23,15 +20,17 @@ _ATTEMPTS = 3
 
 
 def shake_hands(first: Side, second: Side) -> None:
-    """Give two sides a new secret, and wait until each has heard from the other. What they have imported stays.
+    """Give two sides a new secret, and wait until each has heard from the other.
 
-    Raises OperationError.
+    A peering is deleted first, with what it has imported, only if it has ended, or is broken and has the other
+    direction. Raises OperationError.
     """
     acceptor, dialer = _roles(first, second)
+    hosts = _hosts(acceptor)
     for attempt in range(1, _ATTEMPTS + 1):
         print(f"Stack {dialer.stack} dials, and stack {acceptor.stack} accepts", flush=True)
         try:
-            _exchange_secret(acceptor, dialer)
+            _exchange_secret(acceptor, dialer, hosts)
             looks = [(side, side.peering()) for side in (acceptor, dialer)]
         except OperationError as error:
             if "within the same cluster" in str(error):
@@ -40,7 +39,7 @@ def shake_hands(first: Side, second: Side) -> None:
                     "other, so Consul takes them for one cluster. See docs/peering.md, Limits"
                 ) from None
             if attempt == _ATTEMPTS:
-                raise OperationError(f"{error}\n{_what_to_check(acceptor, dialer)}") from None
+                raise OperationError(f"{error}\n{_what_to_check(acceptor, dialer, hosts)}") from None
             time.sleep(2)
             continue
         for side, before in looks:
@@ -60,34 +59,41 @@ def end(side: Side) -> bool:
 def _has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
     """Return whether a peering has heard from the peer between two looks. Its state alone does not tell. Pure."""
     # An error counts as something received, but ends the state ACTIVE.
-    time_of = "LastReceive" if now.get("State") == _ACTIVE else "LastHeartbeat"
+    time_of = "LastReceive" if now.get("State") == ACTIVE else "LastHeartbeat"
     first, second = (each.get("StreamStatus", {}).get(time_of) for each in (before, now))
     return second not in (None, first)
 
 
 def _roles(first: Side, second: Side) -> tuple[Side, Side]:
     """Return the side that accepts and the side that dials. They do not depend on the order of the stacks."""
-    peerings = first.peering(), second.peering()
-    if all(each.get("State") == _ACTIVE for each in peerings):
-        return (second, first) if _dials(peerings[0]) else (first, second)
+    if _is_connected(first) and _is_connected(second):
+        return (second, first) if _dials(first.peering()) else (first, second)
 
-    def unfit(side: Side) -> tuple[bool, str, str]:
+    def unfit(side: Side) -> tuple[bool, str, str, list[str]]:
         # Another Kubernetes reaches load balancers; the same one needs none.
         balanced, apart = side.cluster.settings.get("serverAddresses"), side.cluster.peers[side.peer]["addresses"]
-        return bool(balanced) != bool(apart), side.stack.rpartition("/")[2], side.cluster.naming.namespace
+        name, certificates = side.stack.rpartition("/")[2], sorted(side.cluster.ca_certificates.values())
+        return bool(balanced) != bool(apart), name, side.cluster.naming.namespace, certificates
 
     return (first, second) if unfit(first) <= unfit(second) else (second, first)
+
+
+def _is_connected(side: Side) -> bool:
+    states = {each.name: each.state for each in peer_states(side.cluster, peerings_of(side.server))}
+    if states[side.peer] == "unknown":
+        raise OperationError(f"No leader of stack {side.stack} answers: run consul-cluster status {side.stack}")
+    return states[side.peer] == "connected"
 
 
 def _dials(peering: Mapping[str, Any]) -> bool:
     return bool(peering.get("PeerServerAddresses"))
 
 
-def _exchange_secret(acceptor: Side, dialer: Side) -> None:
+def _exchange_secret(acceptor: Side, dialer: Side, hosts: list[str]) -> None:
     for side in (acceptor, dialer):
-        if (peering := side.peering()) and (peering["State"] in _ENDED or _dials(peering) != (side is dialer)):
+        if (peering := side.peering()) and (peering["State"] in ENDED or _dials(peering) != (side is dialer)):
             end(side)
-    request = {"PeerName": acceptor.peer, "Meta": MARK, "ServerExternalAddresses": _fixed_addresses(acceptor)}
+    request = {"PeerName": acceptor.peer, "Meta": MARK, "ServerExternalAddresses": _fixed_addresses(hosts)}
     token = acceptor.server.post_secret("peering/token", request)["PeeringToken"]
     dialer.server.post_secret("peering/establish", {"PeerName": dialer.peer, "Meta": MARK, "PeeringToken": token})
 
@@ -97,17 +103,16 @@ def _hosts(side: Side) -> list[str]:
     return [each["Address"].rpartition(":")[0] for each in side.server.call("operator/raft/configuration")["Servers"]]
 
 
-def _fixed_addresses(acceptor: Side) -> list[str]:
+def _fixed_addresses(hosts: list[str]) -> list[str]:
     """Return the addresses that the dialer must keep. With none, Consul tells it whenever the servers change.
 
     It does so without the brackets of IPv6: subscribeServerAddrs in Consul's subscription_manager.go.
     """
-    return [f"{host}:{GRPC_TLS_PORT}" for host in _hosts(acceptor) if ":" in host]
+    return [f"{host}:{GRPC_TLS_PORT}" for host in hosts if ":" in host]
 
 
-def _what_to_check(acceptor: Side, dialer: Side) -> str:
-    hosts = ", ".join(_hosts(acceptor))
-    text = f"The servers of stack {dialer.stack} must reach port {GRPC_TLS_PORT} of {hosts}. "
+def _what_to_check(acceptor: Side, dialer: Side, hosts: list[str]) -> str:
+    text = f"The servers of stack {dialer.stack} must reach port {GRPC_TLS_PORT} of {', '.join(hosts)}. "
     if dialer.cluster.peers[dialer.peer]["namespace"]:
         return f"{text}Check that both stacks are in one Kubernetes, and that pulumi up has succeeded for both"
     if not acceptor.cluster.settings.get("serverAddresses"):

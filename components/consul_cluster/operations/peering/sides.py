@@ -7,7 +7,7 @@ from functools import cached_property
 from typing import Any
 
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
-from consul_cluster.operations.server import Server, server_of
+from consul_cluster.operations.server import Server, in_words, server_of
 from consul_cluster.operations.terminal import OperationError
 
 
@@ -50,8 +50,10 @@ class Side:
 def peer_name(here: Place, other: Place) -> str:
     """Return the key in one side's `peers` that means the other. Raises OperationError if none does for certain."""
     peers, namespace = here.cluster.peers, other.cluster.naming.namespace
-    matching = [name for name, peer in peers.items() if peer["namespace"] == namespace and not other.name]
-    name = other.usual_name if other.usual_name in peers else next(iter(matching), None)
+    name = other.usual_name if other.usual_name in peers else None
+    # In another Kubernetes, the same namespace has another cluster.
+    if name is None and not other.name and _runs_in(other, here.context):
+        name = next((key for key, peer in peers.items() if peer["namespace"] == namespace), None)
     if name is None:
         remedy = f"add the entry, and run pulumi up --stack {here.stack}"
         if peers:
@@ -75,13 +77,12 @@ def side(here: Place, other: Place, peer: str) -> Side:
     except OperationError as error:
         if here.context != other.context and _runs_in(here, other.context):
             raise OperationError(
-                f"Stack {here.stack} is in the context {other.context}, not in {here.context}: write the contexts in "
-                "the order of the stacks"
+                f"Stack {here.stack} is in {in_words(other.context)}, not in {in_words(here.context)}: write "
+                "--contexts in the order of the stacks"
             ) from None
-        where = f"the context {here.context}" if here.context else "kubectl's current context (see --contexts)"
         raise OperationError(
-            f"No server of stack {here.stack} answers in {where}. If the context is right, run consul-cluster status "
-            f"{here.stack}. {error}"
+            f"No server of stack {here.stack} answers in {in_words(here.context)}. If that is its Kubernetes, run "
+            f"consul-cluster status {here.stack}; otherwise name both in --contexts. {error}"
         ) from None
 
 

@@ -99,9 +99,9 @@ class Answers:
     """What the running cluster says.
 
     `pods` are the agents' pods as Kubernetes has them, and `agents` the answers of those that answer, by name. In the
-    pods `stopped`, no agent runs. `job_problems` say why Jobs, such as the checks of an update, cannot start.
-    `cron_jobs` are the CronJobs for snapshots, by name. `formed` is whether the ConfigMap exists that keeps servers
-    without data from starting alone.
+    pods `stopped`, no agent runs. `workload_problems` say why Jobs, such as the checks of an update, cannot start, and
+    which pods for peers are not ready. `cron_jobs` are the CronJobs for snapshots, by name. `formed` is whether the
+    ConfigMap exists that keeps servers without data from starting alone.
     `members` and `raft_peers` are those of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL
     tokens; None if nothing is, or if no server answers. `update_problem` is what is wrong with the stack's last update.
@@ -111,7 +111,7 @@ class Answers:
     pods: Mapping[str, Mapping[str, Any]]
     agents: Mapping[str, AgentAnswer]
     stopped: Collection[str] = ()
-    job_problems: Sequence[str] = ()
+    workload_problems: Sequence[str] = ()
     cron_jobs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
     formed: bool = True
     members: Sequence[Mapping[str, Any]] = ()
@@ -134,13 +134,13 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     every_pod = _by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
     job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
-    job_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
-    job_problems += not_ready(every_pod, (naming.gateway, naming.peer_watch))
+    workload_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
+    workload_problems += not_ready(every_pod, (naming.gateway, naming.peer_watch))
     cron_jobs = _by_name(listed, "CronJob")
     formed = bool(server.kubectl("get", "configmap", naming.formed, "--ignore-not-found", "--output=name"))
     if not pods:
         raise OperationError(
-            "\n".join(job_problems)
+            "\n".join(workload_problems)
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
@@ -151,16 +151,16 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
         servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
         if not servers:
-            return Answers(pods, agents, stopped, job_problems, cron_jobs, formed, update_problem=update.result())
+            return Answers(pods, agents, stopped, workload_problems, cron_jobs, formed, update_problem=update.result())
         # The leader, or else one with much data: others may know nothing about the cluster.
         best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
         server = replace(server, pod=best)
         check_context(stack, cluster, server.run(CA_CERTIFICATES))
         members = pool.submit(_members, server)
-        peers = pool.submit(_peers, server)
+        raft_peers = pool.submit(_raft_peers, server)
         keys = pool.submit(_findings, server, cluster, pods, _UNREADY_KEYS)
         tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
-        peerings = _peerings(server) if cluster.peers else None
+        peerings = peerings_of(server) if cluster.peers else None
         unready = _findings(server, cluster, pods, _UNREADY_SERVERS)
         if unready is None:
             unready = ["The pre-flight check's look at the servers did not end: look again"]
@@ -168,11 +168,11 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             pods,
             agents,
             stopped,
-            job_problems,
+            workload_problems,
             cron_jobs,
             formed,
             members.result(),
-            peers.result(),
+            raft_peers.result(),
             [*unready, *(keys.result() or ())],
             tokens.result(),
             update.result(),
@@ -221,14 +221,15 @@ def _members(server: Server) -> Sequence[Mapping[str, Any]]:
     return ()
 
 
-def _peers(server: Server) -> Sequence[Mapping[str, Any]]:
+def _raft_peers(server: Server) -> Sequence[Mapping[str, Any]]:
     """Return the servers in Raft, also without a leader."""
     with suppress(OperationError):
         return server.call("operator/raft/configuration?stale")["Servers"]
     return ()
 
 
-def _peerings(server: Server) -> Peerings | None:
+def peerings_of(server: Server) -> Peerings | None:
+    """Return the peerings of a server's cluster; None if no leader answers."""
     with suppress(OperationError):
         now = datetime.fromtimestamp(int(server.run("date +%s")), UTC)
         return Peerings(server.call("peerings") or (), now)

@@ -9,6 +9,11 @@ from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.json_model import JsonModel
 
+ACTIVE = "ACTIVE"
+
+ENDED = ("TERMINATED", "DELETING")
+"""Consul's states of a peering that takes no new secret."""
+
 _MEND = "consul-cluster peer with the names of both stacks"
 
 
@@ -29,7 +34,7 @@ class PeerStatus(JsonModel):
     last_heard: datetime | None
     """None if the leader has not heard from the peer: only the leader remembers."""
     imports: Sequence[str]
-    """The services that the peer has last said that it exports."""
+    """The services that the peer exported when it was last heard."""
 
 
 def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator[PeerStatus]:
@@ -39,7 +44,7 @@ def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator
         if not peerings or not found:
             yield PeerStatus(name=name, state="missing" if peerings else "unknown", last_heard=None, imports=())
             continue
-        stream, active = found["StreamStatus"], found["State"] == "ACTIVE"
+        stream, active = found["StreamStatus"], found["State"] == ACTIVE
         # Consul also counts the error that ends a connection as something received.
         times = (stream["LastHeartbeat"], stream["LastReceive"] if active else None)
         heard = max((datetime.fromisoformat(time) for time in times if time), default=None)
@@ -48,7 +53,7 @@ def peer_states(cluster: RecordedCluster, peerings: Peerings | None) -> Iterator
         # A dead connection is ACTIVE for a while, and a working one can be FAILING: docs/adr/0042-peering.md.
         connected = peerings.now - heard < timedelta(seconds=HEARTBEAT_SECONDS) if heard else active
         state = "connected" if connected else "silent"
-        state = "ended" if found["State"] in ("TERMINATED", "DELETING") else state
+        state = "ended" if found["State"] in ENDED else state
         yield PeerStatus(name=name, state=state, last_heard=heard, imports=sorted(stream["ImportedServices"] or ()))
 
 
@@ -71,8 +76,8 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
 def as_line(peer: PeerStatus) -> str:
     """Return a peer's line in the summary."""
     details = f", {_heard(peer)}" if peer.state in ("connected", "silent") else ""
-    exports = f"; imported: {', '.join(peer.imports)}" if peer.imports else ""
-    return f"Peer      {peer.name} is {peer.state}{details}{exports}"
+    imports = f"; imported: {', '.join(peer.imports)}" if peer.imports else ""
+    return f"Peer      {peer.name} is {peer.state}{details}{imports}"
 
 
 def _heard(peer: PeerStatus) -> str:

@@ -102,7 +102,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         agents=agents,
         peers=peers,
         problems=[
-            *answers.job_problems,
+            *answers.workload_problems,
             *filter(None, (answers.update_problem, answers.token_problem)),
             *(answers.unready if leader else [_why_no_leader(cluster, answers)]),
             *_problems_of_agents(_declared(cluster, answers), agents),
@@ -118,10 +118,11 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
 def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
     """Yield the declared agents, and then the others that have a pod or have not left the cluster."""
     members: dict[str, str] = {member["Name"]: _MEMBER_STATUS[member["Status"]] for member in answers.members}
-    peers = {peer["Node"]: peer for peer in answers.raft_peers}
+    raft_peers = {peer["Node"]: peer for peer in answers.raft_peers}
     outside = cluster.record.get("outsideAgents", ())
     declared = [*_declared(cluster, answers), *outside]
-    others = {*answers.pods, *peers, *(name for name, member in members.items() if member != "left")} - {*declared}
+    not_left = [name for name, member in members.items() if member != "left"]
+    others = {*answers.pods, *raft_peers, *not_left} - {*declared}
     if _on_every_node(cluster):
         # The client of a node that is gone has failed. Consul forgets it after 72 h.
         others -= {name for name in others - {*answers.pods} if name.startswith(f"{cluster.naming.clients}-")}
@@ -132,7 +133,7 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
             pod=_NO_POD if name in outside else pod_state(answers.pods.get(name)),
             node=answers.pods.get(name, {}).get("spec", {}).get("nodeName"),
             member=members.get(name),
-            raft=_raft(peers.get(name), answer),
+            raft=_raft(raft_peers.get(name), answer),
             log_index=answer and answer.log_index,
             version=answer and answer.version,
             certificate_expiry=answer and answer.certificate_expiry,

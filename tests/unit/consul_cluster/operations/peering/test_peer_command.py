@@ -1,6 +1,7 @@
 """`consul-cluster peer`, with made-up stacks and servers: who dials, under which names, and what is refused."""
 
 from dataclasses import dataclass, field
+from datetime import UTC, datetime
 from itertools import count
 from typing import Any
 
@@ -13,7 +14,8 @@ from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import OperationError
 
 FAR = {"namespace": "", "addresses": ["10.0.0.0/8"]}
-MESSAGES = count()
+NOW = 1_800_000_000
+MESSAGES = (datetime.fromtimestamp(NOW + number, UTC).isoformat() for number in count())
 
 
 def near(namespace: str) -> dict[str, Any]:
@@ -36,12 +38,16 @@ class Stack:
     changes: list[str] = field(default_factory=list)
     addresses: list[str] = field(default_factory=list)
 
+    def run(self, _date: str) -> str:
+        return str(NOW)
+
     def call(self, path: str, method: str = "GET") -> Any:
         if method == "DELETE":
             self.changes.append(f"delete {path.partition('/')[2]}")
             del self.peerings[path.partition("/")[2]]
         if path == "peerings":
-            stream = {"StreamStatus": dict.fromkeys(self.news, next(MESSAGES))}
+            nothing = dict.fromkeys(("LastHeartbeat", "LastReceive", "ImportedServices"))
+            stream = {"StreamStatus": nothing | dict.fromkeys(self.news, next(MESSAGES))}
             return [each | {"Name": name} | stream for name, each in self.peerings.items()]
         return {"Servers": [{"Address": f"{self.host}:8300"}]} if "raft" in path else self.answers.get(path, [])
 
@@ -96,6 +102,12 @@ def test_the_order_of_the_stacks_does_not_decide_who_dials(stacks: dict[str, Sta
     assert changes(stacks) == [["accept west"], ["dial east"]]
 
 
+@pytest.mark.parametrize("order", [("eu/prod", "us/prod"), ("us/prod", "eu/prod")])
+def test_nor_does_it_if_both_have_one_name_and_namespace(stacks: dict[str, Stack], order: tuple[str, str]) -> None:
+    stacks |= {name: Stack("consul", {"peers": {"prod": FAR}}) for name in order}
+    assert "Stack us/prod dials" in peer(*order)
+
+
 def test_across_two_kubernetes_the_side_with_load_balancers_accepts(stacks: dict[str, Stack]) -> None:
     stacks["east"].settings = {"peers": {"west": FAR}}
     stacks["west"].settings = {"peers": {"east": FAR}, "serverAddresses": ["10.0.0.1"]}
@@ -117,6 +129,14 @@ def test_a_peering_is_deleted_only_if_it_cannot_be_mended(stacks: dict[str, Stac
     stacks["east"].peerings, stacks["west"].peerings = {"west": east} if east else {}, {"east": west} if west else {}
     peer("east", "west")
     assert changes(stacks) == expected
+
+
+def test_a_peering_with_heartbeats_keeps_its_direction_although_it_is_failing(stacks: dict[str, Stack]) -> None:
+    east, west = stacks.values()
+    east.state, east.news = "FAILING", ("LastHeartbeat",)
+    east.peerings, west.peerings = {"west": peering("FAILING", dials=True)}, {"east": peering(dials=False)}
+    peer("east", "west")
+    assert changes(stacks) == [["dial west"], ["accept east"]]
 
 
 @pytest.mark.parametrize(("news", "code"), [(("LastReceive",), 1), (("LastReceive", "LastHeartbeat"), 0)])
@@ -141,6 +161,16 @@ def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Sta
     assert changes(stacks) == [["accept us"], ["dial eu"]]
 
 
+@pytest.mark.parametrize("options", [[], ["--end"], ["--contexts", ",two"], ["--contexts", ",two", "--end"]])
+def test_a_stack_is_not_taken_for_a_peer_with_its_namespace_in_another_kubernetes(stacks, options) -> None:
+    east = stacks["east"]
+    east.settings, east.peerings = {"peers": {"local": near("b"), "us": FAR}}, {"local": peering(dials=False)}
+    stacks["west"].settings, stacks["west"].context = {"peers": {"east": FAR}}, "two"
+    printed = CliRunner().invoke(app, ["peer", "east", "west", *options]).output
+    assert ("has no peering with the name west" if "--end" in options else "pass it in --names") in printed
+    assert east.changes == []
+
+
 @pytest.mark.parametrize(
     ("peers", "arguments", "message"),
     [
@@ -149,7 +179,8 @@ def test_a_peer_is_found_by_its_namespace_or_by_the_option(stacks: dict[str, Sta
         ({"west": FAR}, ["east", "west", "--names", "west,east"], "pass it in --names, in the order of the stacks"),
         ({"west": FAR}, ["east", "east"], "are the same cluster"),
         ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
-        ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "Stack east is in the context one, not in two"),
+        ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "is in the context one, not in the context two"),
+        ({"west": FAR}, ["east", "west", "--contexts", ",one"], "is in the context one, not in kubectl's current"),
     ],
 )
 def test_a_refusal_changes_nothing(stacks: dict[str, Stack], peers, arguments: list[str], message: str) -> None:

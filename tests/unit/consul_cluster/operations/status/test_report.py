@@ -99,7 +99,7 @@ def test_a_job_whose_image_cannot_be_pulled_is_a_problem() -> None:
         "consul-acl-x": {"metadata": {}, "status": {"phase": "Pending"}},
         "consul-snapshot-x": {"metadata": {}, "status": {"phase": "Succeeded"}},
     }
-    (problem,) = problems(replace(HEALTHY, job_problems=[*cannot_start(pods)]))
+    (problem,) = problems(replace(HEALTHY, workload_problems=[*cannot_start(pods)]))
     assert "consul-preflight-x" in problem
     assert "ErrImagePull: hashicorp/consul:1.22.99: not found" in problem
 
