@@ -142,7 +142,10 @@ class Settings(
         for service, callers in self.intentions.items():
             for index, caller in enumerate(callers):
                 if (name := caller.rpartition("/")[0]) and name not in self.peers:
-                    yield Conflict(["intentions"], self._unknown_peer(name), f"{as_path(service)}[{index}]", caller)
+                    reason = self._unknown_peer(name)
+                    if name in self.client_namespaces:
+                        reason = f"{name} is a namespace, and a caller has none: write {caller.rpartition('/')[2]}"
+                    yield Conflict(["intentions"], reason, f"{as_path(service)}[{index}]", caller)
 
     def _peer_entry_conflicts(self) -> Iterator[Conflict]:
         for index, entry in enumerate(self.config_entries):

@@ -39,6 +39,7 @@ RESOLVER = {"Kind": "service-resolver", "Name": "web"}
         (PEERS, "failover", {"*": ["west"]}, "lower-case"),
         (PEERS, "failover", {"web": ["west", "west"]}, "it is there twice"),
         ({}, "intentions", {"db": ["shop/web"]}, "peers has no shop"),
+        (MESH, "intentions", {"db": ["shop/web"]}, "shop is a namespace, and a caller has none: write web"),
         (PEERS, "intentions", {"db": ["*/web"]}, "PEER/SERVICE"),
         (PEERS, "peerSilenceSeconds", 5, "0, or 10 to 86400"),
         (PEERS, "configEntries", [{"Kind": "exported-services"}], "move its services to peers"),
