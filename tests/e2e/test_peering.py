@@ -85,6 +85,18 @@ def test_a_peering_that_one_side_has_deleted_is_mended(pair: Pair) -> None:
         wait_for("instances", lambda: all(each.imported("web") for each in pair))
 
 
+@pytest.mark.soak
+def test_a_restore_brings_back_the_exports_and_queries_that_its_snapshot_lacks(pair: Pair, tmp_path) -> None:
+    west, file = pair.west, tmp_path / "bare.snap"
+    for path in ("config/exported-services/default", f"query/{west.api('query')[0]['ID']}"):
+        west.api(path, "DELETE")
+    wait_for("end of the export", lambda: not pair.east.imported("web"))
+    consul_cluster(west.stack, "snapshot", "west", file)
+    consul_cluster(west.stack, "restore", "west", file, "--yes")
+    assert [query["Name"] for query in west.api("query")] == ["web"]
+    wait_for("export", lambda: pair.east.imported("web"), 130)
+
+
 def test_the_end_removes_what_was_imported(pair: Pair) -> None:
     pair.peer("--end")
     assert [(site.api("peerings"), site.imported("web")) for site in pair] == [([], []), ([], [])]

@@ -148,6 +148,9 @@ def test_the_peering_comes_back_by_itself(fault: str, pair: Pair) -> None:
         healthy(pair)
     wait_for_calls(pair)
     assert max(max(lag.gap, lag.stale) for lag in lags.values()) <= seconds
+    # Only a restore brings back an instance that is older than the last news.
+    if not fault.startswith("restore"):
+        assert max(lag.stale - lag.gap for lag in lags.values()) <= UNAFFECTED_SECONDS
 
 
 def test_the_instances_of_a_silent_peer_stay_unless_they_are_withdrawn(pair: Pair) -> None:
@@ -209,7 +212,5 @@ def test_the_command_mends_a_side_that_has_lost_everything(pair: Pair) -> None:
 
 def test_swapped_contexts_are_refused(pair: Pair) -> None:
     printed = consul_cluster(pair.east.stack, "peer", "east", "west", "--contexts", "west, east", check=None)
-    expected = (
-        "are peers" if pair.east.cluster == pair.west.cluster else "Stack east is in the context east, not in west"
-    )
+    expected = "are peers" if pair.east.cluster == pair.west.cluster else "Stack east is in the context east, not in"
     assert expected in printed

@@ -86,6 +86,13 @@ def test_entries_change_only_the_acl_job() -> None:
     assert changed - {"Job consul-acl"} == {"ConsulCluster consul", "ConfigMap consul-acl"}
 
 
+def test_peers_restart_no_agent() -> None:
+    before, after = declare(development()), declare(development(**PEERS))
+    changed = {name.split()[0] for name, inputs in before.inputs.items() if after.inputs.get(name) != inputs}
+    assert "NetworkPolicy" in changed
+    assert "StatefulSet" not in changed
+
+
 def test_peers_get_their_exports_and_can_be_callers() -> None:
     settings = development(**PEERS, intentions={"web": ["west/api", "api"]})
     intentions, exports = mesh_entries(settings)
