@@ -126,7 +126,7 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         own = f'service "{GATEWAY_SERVICE}" {{ policy = "write" }}\n'
         yield Token(GATEWAY, agents, f'{_READ_CATALOG}{own}mesh = "write"\npeering = "read"\n')
     if settings.watches_peers:
-        # No rule tells the services of a peer from those of this cluster.
+        # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
         yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
     for agent in settings.outside_agents:

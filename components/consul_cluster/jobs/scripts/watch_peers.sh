@@ -4,7 +4,7 @@ set -u
 
 NOTE="The peer is silent. Its last status was"
 
-# Consul has imported everything by then. A check that still has the note was written just after the import.
+# Consul ends its import within this time after a peer connects. If a check then has the note, this script changed it after the import.
 IMPORT_SECONDS=30
 
 # `changes STATE`: read Consul's nodes, and print transactions, one in a line. With `silent` they make checks critical, with `connected`
