@@ -92,7 +92,8 @@ class PeerSettings(Topic):
 
     def _unknown_peer(self, name: str) -> str:
         """Return why a name that `peers` lacks cannot be used."""
-        return f"peers has no {name}: add it" + (f", or write one of {', '.join(self.peers)}" if self.peers else "")
+        others = f", write one of {', '.join(self.peers)}" if self.peers else ""
+        return f"peers has no {name}: add it there{others}, or remove it here"
 
     def _conflicts(self) -> Iterator[Conflict]:
         if len(self.peers) > _MOST_PEERS:

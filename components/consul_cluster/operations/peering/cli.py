@@ -71,6 +71,6 @@ def _end(one: Place, other: Place) -> None:
             continue
         print(f"Stack {here.stack} has {'ended its' if ended else 'no'} peering with the name {name}")
         if name in here.cluster.peers:
-            print(f"Remove {name} from its setting peers. Otherwise status and an alert report the missing peering")
+            print(f"Remove {name} from its settings peers, failover and intentions, or status and an alert report it")
     if errors:
         raise OperationError("\n".join(errors))

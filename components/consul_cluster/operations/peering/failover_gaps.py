@@ -41,14 +41,17 @@ def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
     if not there.cluster.settings.get("meshNamespaces"):
         yield f"calls in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
         return
-    allowed = _callable(there)
+    running = {*here.server.call("catalog/services"), ANY_SERVICE}
+    allowed = _allowed_calls(there)
     for service in exported:
         if not there.server.call(f"health/connect/{service}"):
             yield f"calls in the mesh cannot fail over to {service}: it has no pod in the mesh of stack {there.stack}"
-        if not allowed & {service, ANY_SERVICE}:
+        callers = {caller for caller, callee in allowed if callee in (service, ANY_SERVICE)}
+        if not callers & running:
+            absent = f". It allows only services that do not run there: {', '.join(sorted(callers))}" if callers else ""
             yield (
                 f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
-                f"{there.peer}/CALLER to its setting intentions.{service}"
+                f"{there.peer}/CALLER to its setting intentions.{service}{absent}"
             )
     yield from _route_gaps(here, there)
 
@@ -59,12 +62,13 @@ def _exported(there: Side) -> set[str]:
     return {each["Name"] for each in exports if any(one.get("Peer") == there.peer for one in each["Consumers"])}
 
 
-def _callable(there: Side) -> set[str]:
-    """Return the services that an intention opens to a caller at the peer, at least for some requests."""
+def _allowed_calls(there: Side) -> set[tuple[str, str]]:
+    """Return each caller at the peer with a service that an intention opens to it, at least for some requests."""
     return {
-        entry["Name"]
+        (source["Name"], entry["Name"])
         for entry in there.server.call(f"config/{INTENTIONS}")
-        if any(source.get("Peer") == there.peer and source.get("Action") != "deny" for source in entry["Sources"])
+        for source in entry["Sources"]
+        if source.get("Peer") == there.peer and source.get("Action") != "deny"
     }
 
 
@@ -83,8 +87,9 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
             ).split():
                 yield (
                     f"calls in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} does "
-                    f"not reach the gateways {', '.join(unreached)}. It needs a route to these "
-                    f"pods, and peers.{there.peer} of stack {there.stack} must cover its address"
+                    f"not reach the gateways {', '.join(unreached)}. It needs a route to these pods, its "
+                    f"NetworkPolicies must allow the calls, and peers.{there.peer} of stack {there.stack} must cover "
+                    "its address"
                 )
             return
     raise OperationError("No pod runs in that mesh: run the command again when one does")

@@ -63,7 +63,7 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
     instances = f"become critical {seconds} s after its connection ends" if seconds else "keep their last status"
     for peer in peers:
         if peer.state == "missing":
-            yield f"There is no peering with {peer.name}: run {_MEND}"
+            yield f"There is no peering with {peer.name}: run {_MEND}, or remove it from the setting peers"
         elif peer.state == "ended":
             yield f"The peer {peer.name} has ended the peering: run {_MEND}, or remove it from the setting peers"
         elif peer.state == "silent":
@@ -71,6 +71,10 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
                 f"The peer {peer.name} is silent, {_heard(peer)}. Its instances here {instances}. If it runs and the "
                 f"network is open, run {_MEND}; if it is gone for good, remove it from the setting peers"
             )
+        elif peer.state == "connected":
+            for service, names in cluster.settings.get("failover", {}).items():
+                if peer.name in names and service not in peer.imports:
+                    yield f"{service} cannot fail over to {peer.name}: that peer must run it, and have it in exports"
 
 
 def as_line(peer: PeerStatus) -> str:

@@ -34,7 +34,7 @@ RESOLVER = {"Kind": "service-resolver", "Name": "web"}
         ({}, "peers", {f"p{n}": {"namespace": f"p{n}"} for n in range(101)}, "at most 100"),
         ({"serverConfig": {"connect": {"enabled": False}}}, "peers", {"west": WEST}, "switches connect off"),
         ({"serverConfig": {"peering": {"enabled": "false"}}}, "peers", {"west": WEST}, "switches peering off"),
-        (PEERS, "failover", {"web": ["east"]}, "peers has no east: add it, or write one of west"),
+        (PEERS, "failover", {"web": ["east"]}, "peers has no east: add it there, write one of west, or remove it here"),
         (PEERS, "failover", {"web": "west"}, "write [west]"),
         (PEERS, "failover", {"*": ["west"]}, "lower-case"),
         (PEERS, "failover", {"web": ["west", "west"]}, "it is there twice"),

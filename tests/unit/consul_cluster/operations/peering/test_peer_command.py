@@ -212,15 +212,20 @@ def test_a_failed_handshake_says_what_to_check(stacks: dict[str, Stack], refusal
         ("db", [], "web cannot fail over: add it to peers.east.exports of stack west"),
         ("web", ["east"], "stack west has no meshNamespaces"),
         ("web", ["east", "west"], "add east/CALLER to its setting intentions.web"),
+        ("web", ["east", "west"], "It allows only services that do not run there: shpo"),
         ("web", ["east", "west"], "is not fully checked. No gateway is healthy"),
         ("web", ["east", "west"], "it has no pod in the mesh of stack west"),
     ],
 )
 def test_a_warning_names_what_failover_lacks(stacks: dict[str, Stack], export: str, meshes, warning: str) -> None:
     stacks["east"].settings["failover"] = {"web": ["west"], "cache": ["north"]}
+    stacks["east"].answers = {"catalog/services": {"shop": []}}
     stacks["west"].answers = {
         "config/exported-services": [{"Services": [{"Name": export, "Consumers": [{"Peer": "east"}]}]}],
-        "config/service-intentions": [{"Name": "web", "Sources": [{"Peer": "east", "Action": "deny"}, {"Name": "*"}]}],
+        "config/service-intentions": [
+            {"Name": "web", "Sources": [{"Name": "shop", "Peer": "east", "Action": "deny"}, {"Name": "*"}]},
+            {"Name": "*", "Sources": [{"Name": "shpo", "Peer": "east", "Action": "allow"}]},
+        ],
     }
     for name in meshes:
         stacks[name].settings["meshNamespaces"] = ["shop"]

@@ -51,3 +51,9 @@ def test_the_problem_says_when_instances_are_withdrawn() -> None:
     watched = cluster(peerSilenceSeconds=60.0)
     (problem,) = peer_problems(watched, [*peer_states(watched, peerings("FAILING", 90, 90))])
     assert "become critical 60 s after its connection ends" in problem
+
+
+def test_a_failover_to_a_peer_without_the_service_is_a_problem() -> None:
+    failing_over = cluster(failover={"web": ["west"], "cache": ["north", "west"], "api": ["north"]})
+    (problem,) = peer_problems(failing_over, [*peer_states(failing_over, peerings("ACTIVE", 1, 1))])
+    assert problem.startswith("cache cannot fail over to west")
