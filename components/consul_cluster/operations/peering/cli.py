@@ -7,7 +7,7 @@ import typer
 
 from consul_cluster.operations.peering import handshake
 from consul_cluster.operations.peering.failover_gaps import failover_gaps
-from consul_cluster.operations.peering.sides import Place, peer_name, side
+from consul_cluster.operations.peering.sides import Place, no_entry, peer_name, side
 from consul_cluster.operations.terminal import OperationError, errors_presented
 
 
@@ -68,6 +68,9 @@ def _end(one: Place, other: Place) -> None:
             ended = handshake.end(side(here, there, name))
         except OperationError as error:
             errors.append(f"The peering is not ended in stack {here.stack}. {error}")
+            continue
+        if not ended and here.cluster.peers and name not in here.cluster.peers:
+            errors.append(f"No peering is ended in stack {here.stack}. {no_entry(here, there)}")
             continue
         print(f"Stack {here.stack} has {'ended its' if ended else 'no'} peering with the name {name}")
         if name in here.cluster.peers:

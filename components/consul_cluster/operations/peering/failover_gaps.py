@@ -77,7 +77,8 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
     hosts = [each["Service"]["Address"] for each in there.server.call(f"health/service/{GATEWAY_SERVICE}?passing")]
     gateways = [f"[{host}]:{MESH_PORT}" if ":" in host else f"{host}:{MESH_PORT}" for host in hosts]
     if not gateways:
-        raise OperationError(f"No gateway is healthy: run consul-cluster status {there.stack}")
+        yield f"calls in the mesh cannot fail over: no gateway is healthy. Run consul-cluster status {there.stack}"
+        return
     for namespace in here.cluster.settings["meshNamespaces"]:
         mesh = replace(here.server, naming=replace(here.cluster.naming, namespace=namespace))
         for pod in mesh.objects("pods", selector(LABELS), "--field-selector=status.phase=Running"):

@@ -50,23 +50,36 @@ class Side:
 def peer_name(here: Place, other: Place) -> str:
     """Return the key in one side's `peers` that means the other. Raises OperationError if none does for certain."""
     peers, namespace = here.cluster.peers, other.cluster.naming.namespace
-    name = other.usual_name if other.usual_name in peers else None
-    # In another Kubernetes, the same namespace has another cluster.
-    if name is None and not other.name and _runs_in(other, here.context):
-        name = next((key for key, peer in peers.items() if peer["namespace"] == namespace), None)
-    if name is None:
-        remedy = f"add the entry, and run pulumi up --stack {here.stack}"
-        if peers:
-            names = ", ".join(peers)
-            choose = f"if one of {names} means stack {other.stack}, pass it in --names, in the order of the stacks"
-            remedy = choose if other.name else f"{choose}; otherwise {remedy}"
-        raise OperationError(f"The setting peers of stack {here.stack} has no entry {other.usual_name}: {remedy}")
+    name = other.usual_name
+    if name not in peers:
+        near = next((key for key, peer in peers.items() if peer["namespace"] == namespace), None)
+        if near is None or other.name:
+            raise OperationError(no_entry(here, other))
+        # In another Kubernetes, the same namespace has another cluster.
+        if not _runs_in(other, here.context):
+            raise OperationError(
+                f"No server of stack {other.stack} answers in {in_words(here.context)}, where stack {here.stack} has "
+                f"its peer {near}: run consul-cluster status {other.stack}. If that stack is in another Kubernetes, "
+                "pass its name in --names"
+            )
+        name = near
     if peers[name]["namespace"] not in ("", namespace):
         raise OperationError(
             f"The setting peers.{name}.namespace of stack {here.stack} is {peers[name]['namespace']}, but stack "
             f"{other.stack} has the namespace {namespace}: correct it, and run pulumi up --stack {here.stack}"
         )
     return name
+
+
+def no_entry(here: Place, other: Place) -> str:
+    """Return what to do if the usual name of the other side is no key in one side's `peers`."""
+    peers, remedy = here.cluster.peers, f"add the entry, and run pulumi up --stack {here.stack}"
+    if other.name and here.name in peers:
+        remedy = "swap the two values of --names"
+    elif names := ", ".join(peers):
+        choose = f"if one of {names} means stack {other.stack}, pass it in --names, in the order of the stacks"
+        remedy = choose if other.name else f"{choose}; otherwise {remedy}"
+    return f"The setting peers of stack {here.stack} has no entry {other.usual_name}: {remedy}"
 
 
 def side(here: Place, other: Place, peer: str) -> Side:
@@ -77,8 +90,8 @@ def side(here: Place, other: Place, peer: str) -> Side:
     except OperationError as error:
         if here.context != other.context and _runs_in(here, other.context):
             raise OperationError(
-                f"Stack {here.stack} is in {in_words(other.context)}, not in {in_words(here.context)}: write "
-                "--contexts in the order of the stacks"
+                f"Stack {here.stack} is in {in_words(other.context)}, not in {in_words(here.context)}: correct "
+                "--contexts, which has the order of the stacks"
             ) from None
         raise OperationError(
             f"No server of stack {here.stack} answers in {in_words(here.context)}. If that is its Kubernetes, run "

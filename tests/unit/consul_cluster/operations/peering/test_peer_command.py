@@ -166,8 +166,7 @@ def test_a_stack_is_not_taken_for_a_peer_with_its_namespace_in_another_kubernete
     east = stacks["east"]
     east.settings, east.peerings = {"peers": {"local": near("b"), "us": FAR}}, {"local": peering(dials=False)}
     stacks["west"].settings, stacks["west"].context = {"peers": {"east": FAR}}, "two"
-    printed = CliRunner().invoke(app, ["peer", "east", "west", *options]).output
-    assert ("has no peering with the name west" if "--end" in options else "pass it in --names") in printed
+    assert "in --names" in peer("east", "west", *options, code=1)
     assert east.changes == []
 
 
@@ -176,7 +175,9 @@ def test_a_stack_is_not_taken_for_a_peer_with_its_namespace_in_another_kubernete
     [
         ({}, ["east", "west"], "has no entry west: add the entry, and run pulumi up --stack east"),
         ({"west": near("c")}, ["east", "west"], "is c, but stack west has the namespace b"),
-        ({"west": FAR}, ["east", "west", "--names", "west,east"], "pass it in --names, in the order of the stacks"),
+        ({"west": FAR}, ["east", "west", "--names", "west,east"], "swap the two values of --names"),
+        ({"west": FAR}, ["east", "west", "--names", ",us"], "pass it in --names, in the order of the stacks"),
+        ({"us": near("b")}, ["east", "west"], "No server of stack west answers"),
         ({"west": FAR}, ["east", "east"], "are the same cluster"),
         ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
         ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "is in the context one, not in the context two"),
@@ -213,7 +214,7 @@ def test_a_failed_handshake_says_what_to_check(stacks: dict[str, Stack], refusal
         ("web", ["east"], "stack west has no meshNamespaces"),
         ("web", ["east", "west"], "add east/CALLER to its setting intentions.web"),
         ("web", ["east", "west"], "It allows only services that do not run there: shpo"),
-        ("web", ["east", "west"], "is not fully checked. No gateway is healthy"),
+        ("web", ["east", "west"], "cannot fail over: no gateway is healthy"),
         ("web", ["east", "west"], "it has no pod in the mesh of stack west"),
     ],
 )
@@ -239,3 +240,11 @@ def test_the_end_needs_only_one_of_the_stacks(stacks: dict[str, Stack]) -> None:
     printed = peer("east", "west", "--end", code=1)
     assert "The peering is not ended in stack west. no stack named west" in printed
     assert stacks["east"].peerings == {}
+
+
+@pytest.mark.parametrize(("names", "message"), [(",", "if one of us means stack west"), ("us,east", "swap the two")])
+def test_an_end_that_does_not_know_the_name_fails_and_says_so(stacks: dict[str, Stack], names, message: str) -> None:
+    stacks["east"].settings, stacks["east"].peerings = {"peers": {"us": near("b")}}, {"us": peering(dials=False)}
+    stacks["west"].context = "down"
+    assert message in peer("east", "west", "--end", "--names", names, code=1)
+    assert "Stack east has ended its peering" in peer("east", "west", "--end", "--names", ",us", code=1)
