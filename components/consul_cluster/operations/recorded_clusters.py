@@ -22,6 +22,7 @@ _CA_TYPE = "tls:index/selfSignedCert:SelfSignedCert"
 STASH_TYPE = "pulumi:index:Stash"
 
 _JOB_TYPE = "kubernetes:batch/v1:Job"
+_DEPLOYMENT_TYPE = "kubernetes:apps/v1:Deployment"
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,7 @@ class RecordedCluster:
     `stashes` has the values that the stack keeps for its next update (consul_cluster.changes.update), by name.
     `settings` are those that the last update declared, whether it succeeded or not.
     `acl_job` is the Job that creates the ACL tokens, as the stack declares it; None if the stack has none.
+    `deployments` are the names of its Deployments.
     """
 
     naming: Naming
@@ -40,6 +42,7 @@ class RecordedCluster:
     stashes: Mapping[str, Any] = field(default_factory=dict[str, Any])
     settings: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
     acl_job: Mapping[str, Any] | None = field(default=None, compare=False)
+    deployments: Sequence[str] = field(default=(), compare=False)
 
     @property
     def record(self) -> Mapping[str, Any]:
@@ -94,7 +97,7 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
                     for child in resources
                     if child["type"] == type_ and child.get("parent") == urn
                 }
-                for type_ in (STASH_TYPE, _CA_TYPE, _JOB_TYPE)
+                for type_ in (STASH_TYPE, _CA_TYPE, _JOB_TYPE, _DEPLOYMENT_TYPE)
             }
             stashes = {name: child["outputs"]["input"] for name, child in children[STASH_TYPE].items()}
             certificates = {name: child["outputs"]["certPem"] for name, child in children[_CA_TYPE].items()}
@@ -104,6 +107,7 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
                 stashes,
                 settings,
                 children[_JOB_TYPE].get(naming.acl, {}).get("inputs"),
+                [*children[_DEPLOYMENT_TYPE]],
             )
 
 

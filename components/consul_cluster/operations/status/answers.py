@@ -135,7 +135,6 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
     job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
     workload_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
-    workload_problems += not_ready(every_pod, (naming.gateway, naming.peer_watch))
     cron_jobs = _by_name(listed, "CronJob")
     formed = bool(server.kubectl("get", "configmap", naming.formed, "--ignore-not-found", "--output=name"))
     if not pods:
@@ -144,6 +143,8 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
+    for_peers = [name for name in (naming.gateway, naming.peer_watch) if name in cluster.deployments]
+    workload_problems += not_ready(every_pod, for_peers)
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
         update = pool.submit(update_problem, stack, _TIMEOUT_SECONDS)
         answers = dict(zip(pods, pool.map(_ask_pod, [replace(server, pod=pod) for pod in pods]), strict=True))

@@ -51,11 +51,14 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
 
 
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:
-    """Yield the pods of these Deployments that are not ready, except those that are ending."""
-    for name, pod in pods.items():
-        belongs = pod["metadata"]["labels"].get(NAME_LABEL) in deployments
-        if belongs and (state := pod_state(pod)) not in (READY, _ENDING):
-            yield f"{name}, a pod for the peers, is not ready: {state}"
+    """Yield the Deployments without a pod, and their pods that are not ready, except those that are ending."""
+    for deployment in deployments:
+        own = {name: pod for name, pod in pods.items() if pod["metadata"]["labels"].get(NAME_LABEL) == deployment}
+        if not own:
+            yield f"The Deployment {deployment} has no pod: read its events, or run pulumi up --refresh"
+        for name, pod in own.items():
+            if (state := pod_state(pod)) not in (READY, _ENDING):
+                yield f"{name}, a pod for the peers, is not ready: {state}"
 
 
 def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:

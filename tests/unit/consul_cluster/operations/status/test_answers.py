@@ -68,6 +68,12 @@ def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
     assert found.update_problem == "it failed"
 
 
+def test_only_a_deployment_for_peers_must_have_a_pod_beside_the_agents(answers: dict[str, Any]) -> None:
+    found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, CLUSTER.naming.gateway]))
+    (problem,) = found.workload_problems
+    assert problem.startswith("The Deployment consul-mesh-gateway has no pod")
+
+
 def test_an_agent_that_does_not_answer_its_api_has_no_answer(answers: dict[str, Any]) -> None:
     answers["consul-0"] = ""
     answers["consul-1"] = "stopped\n"
@@ -103,4 +109,4 @@ def test_another_kubernetes_cluster_is_an_error(monkeypatch: pytest.MonkeyPatch)
 
     monkeypatch.setattr(Server, "kubectl", kubectl)
     with pytest.raises(OperationError, match="current context has no pod of the cluster consul in the namespace shop"):
-        ask("blue", CLUSTER)
+        ask("blue", replace(CLUSTER, deployments=[CLUSTER.naming.gateway]))

@@ -291,3 +291,4 @@ def test_a_gateway_that_is_not_ready_is_a_problem_unless_it_is_ending() -> None:
         "other": pod("web", {"phase": "Pending"}),
     }
     assert [problem.partition(",")[0] for problem in not_ready(pods, ["gateway"])] == ["stuck"]
+    assert "The Deployment watch has no pod" in "".join(not_ready(pods, ["watch"]))
