@@ -11,6 +11,7 @@ from tests.support.consul import wait_for
 from tests.support.mesh import STORES, no_call_fails, prepare, running_caller, running_stores
 from tests.support.operations import consul_cluster, kubectl_wrapped
 from tests.support.peers import ADDRESSES, Pair, Site, add_meshes, sites
+from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
@@ -102,6 +103,20 @@ def test_the_end_removes_what_was_imported(pair: Pair) -> None:
     assert [(site.api("peerings"), site.imported("web")) for site in pair] == [([], []), ([], [])]
 
 
+def a_hung_gateway_gets_no_calls_and_restarts(pair: Pair) -> None:
+    def gateways() -> set[int]:
+        return {len(west.imported(f"{name}-sidecar-proxy")) for name in STORES.values()}
+
+    east, west = pair
+    pod = east.consul.objects("pods", "--selector=app.kubernetes.io/name=consul-mesh-gateway")[0]["metadata"]["name"]
+    faults.freeze(east.cluster, "east", pod, "consul-envoy")
+    wait_for("withdrawal of the gateway", lambda: gateways() == {1}, 20)
+    with no_call_fails(west.apps):
+        wait_for("message", lambda: f"{pod}, a pod for the peers, is not ready" in east.status())
+        wait_for("restart of its Envoy", lambda: gateways() == {2}, 150)
+    east.consul.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
+
+
 @pytest.mark.soak
 def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
     def answers() -> list[str]:
@@ -130,10 +145,14 @@ def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
                 east.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
                 east.consul.kubectl("rollout", "status", "deployment/consul-mesh-gateway")
                 wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
+        a_hung_gateway_gets_no_calls_and_restarts(pair)
         assert "No problems" in east.status()
         # An intention for the caller of this cluster is none for that of the peer.
         east.update(intentions={store: ["caller"] for store in STORES.values()})
         wait_for("denial", lambda: "ok" not in answers())
+        east.consul.kubectl("scale", "deployment/consul-mesh-gateway", "--replicas=0")
+        wait_for("message", lambda: "The Deployment consul-mesh-gateway has no pod" in east.status())
+        assert "no gateway is healthy" in pair.peer()
 
 
 @pytest.mark.soak

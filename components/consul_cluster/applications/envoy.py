@@ -27,7 +27,7 @@ _BOOTSTRAP = "envoy.yaml"
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
 # A client checks the instance every 2 s. A rollout must not stop an old pod before callers know the new one.
-KNOWN_AFTER_SECONDS = 5
+_KNOWN_AFTER_SECONDS = 5
 
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
@@ -112,7 +112,7 @@ def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict
             "http_get": {"path": "/health", "port": STATUS_PORT},
             "period_seconds": 1,
             "timeout_seconds": 5,
-            "success_threshold": KNOWN_AFTER_SECONDS,
+            "success_threshold": _KNOWN_AFTER_SECONDS,
         },
         "resources": requirements(resources),
         "security_context": register["security_context"],

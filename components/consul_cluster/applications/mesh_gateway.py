@@ -9,18 +9,21 @@ from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.applications.envoy import KNOWN_AFTER_SECONDS, LABELS, cluster_mesh_sidecar, envoy_command
+from consul_cluster.applications.envoy import LABELS, cluster_mesh_sidecar, envoy_command
 from consul_cluster.applications.mesh_objects import scrape_annotations
 from consul_cluster.applications.sidecar import RUN_DIR, Sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GATEWAY_SERVICE
-from consul_cluster.consul.agent_config import CONFIG_DIR, MESH_PORT, STATUS_PORT
+from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.identity import GATEWAY
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import pod_spec, variables
 
 _REPLICAS = 2
+
+# A connection proves nothing: the kernel also accepts it for an Envoy that hangs. /health needs an application.
+_ALIVE_PATH = "/metrics?filter=server.live"
 
 # The sidecar's variables that a gateway has too. The others are for annotations, and for a login.
 _SHARED = ("CLIENT_URL", "CLIENT_HOST", "POD_NAME", "POD_UID", "POD_IP", "MESH_PORT", "STATUS_PORT", "GRPC_PORT")
@@ -62,22 +65,18 @@ def _pod(cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     containers: Any = sidecar.init_containers
     register, envoy = containers
     (run,) = (mount for mount in register["volume_mounts"] if mount["mount_path"] == RUN_DIR)
-    own = {"SERVICE": GATEWAY_SERVICE, "CONFIG_DIR": CONFIG_DIR, **token_environment(acl)}
+    own = {"SERVICE": GATEWAY_SERVICE, "CONFIG_DIR": CONFIG_DIR, "ALIVE_PATH": _ALIVE_PATH, **token_environment(acl)}
     register |= {
         "command": envoy_command(register["name"], "gateway.sh", "gateway.awk"),
         "env": [*(each for each in register["env"] if each["name"] in _SHARED), *variables(own)],
         "volume_mounts": [run, {"name": "config", "mount_path": CONFIG_DIR, "read_only": True}, *token_mounts(acl)],
     }
     del envoy["restart_policy"]
+    alive = {"path": _ALIVE_PATH, "port": STATUS_PORT}
     envoy |= {
         "lifecycle": sidecar.lifecycle,
-        "liveness_probe": {"tcp_socket": {"port": STATUS_PORT}, "timeout_seconds": 5},
-        "readiness_probe": {
-            "tcp_socket": {"port": MESH_PORT},
-            "period_seconds": 1,
-            "timeout_seconds": 5,
-            "success_threshold": KNOWN_AFTER_SECONDS,
-        },
+        "liveness_probe": {"http_get": alive, "timeout_seconds": 5},
+        "readiness_probe": envoy["readiness_probe"] | {"http_get": alive},
     }
     volumes: list[VolumeArgsDict] = [
         *(volume for volume in sidecar.volumes if volume["name"] == run["name"]),

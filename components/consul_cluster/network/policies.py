@@ -156,7 +156,7 @@ def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     if settings.has_mesh_gateway:
         gateway = _pods(naming.workload_labels(naming.gateway))
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
-        yield clients, gateway, tcp(MESH_PORT)
+        yield clients, gateway, tcp(MESH_PORT, STATUS_PORT)
         yield gateway, in_namespaces(settings.mesh_namespaces), tcp(MESH_PORT)
         for peer in (peer for peer in peers if peer.exports):
             # This stack does not know the namespaces of a peer's mesh.
