@@ -21,6 +21,7 @@ from tools.toolchain import (
     debian,
     envoy_archive,
     go_build,
+    go_compiler,
     golang,
     json_schemas,
     maven_install,
@@ -35,6 +36,7 @@ from tools.toolchain.part_kinds import (
     ConsulImagePart,
     DebianPart,
     EnvoyImagePart,
+    GoCompilerPart,
     GoPart,
     MavenPart,
     Part,
@@ -161,6 +163,8 @@ async def _run(step: Step, task: Task) -> None:
 
 
 async def _make_unless_built(part: Part, task: Task) -> None:
+    if isinstance(part, GoPart | SchemasPart) and golang.version() != golang.users_version():
+        await _make_unless_built(GoCompilerPart("go-compiler"), task)
     lock = cache.Lock(part.name)
     try:
         while not lock.take():
@@ -179,6 +183,8 @@ async def _make(part: Part, task: Task) -> None:
         match part:
             case GoPart():
                 await go_build.make(part, to, task, log)
+            case GoCompilerPart():
+                await go_compiler.make(to, task, log)
             case DebianPart():
                 await debian.make(part, to, task, log)
             case ConsulImagePart():

@@ -32,6 +32,7 @@ def _wanted(names: list[str]) -> list[Part]:
         "languages": lambda: parts.LANGUAGES,
         "oldest": lambda: parts.OLDEST,
         "programs": lambda: parts.PROGRAMS,
+        "machine": lambda: parts.MACHINE + parts.CLUSTER + parts.ENGINE,  # it lacks the user's Pulumi and kubectl
     }
     names = names or ["cluster", "engine"]  # parts for tests are built only if named
     return [part for name in names for part in (kinds[name]() if name in kinds else (parts.named(name),))]
@@ -44,7 +45,7 @@ def build(
         typer.Argument(
             metavar="[PART]...",
             help="Parts as `status` lists them, or all of a kind: `cluster` and `engine`, which are built "
-            "if none is given, and for tests `checkers`, `languages`, `oldest` and `programs`.",
+            "if none is given, and for tests `checkers`, `languages`, `oldest`, `programs` and `machine`.",
         ),
     ] = None,
     install: Annotated[
@@ -75,7 +76,7 @@ def build(
 @app.command()
 def status() -> None:
     """List the parts and the folders of their results."""
-    for_tests = parts.CHECKERS + parts.LANGUAGES + parts.OLDEST + parts.PROGRAMS
+    for_tests = parts.CHECKERS + parts.LANGUAGES + parts.OLDEST + parts.PROGRAMS + parts.MACHINE
     for part in toolchain.cluster_parts() + toolchain.engine_parts() + for_tests:
         print(f"{part.name:23} {part.folder if part.built else 'not built'}")
     for name, own in {"pulumi": toolchain.users_pulumi(), "kubectl": toolchain.users_kubectl()}.items():

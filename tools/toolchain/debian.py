@@ -19,6 +19,7 @@ from typing import IO
 
 from tools.toolchain import apt
 from tools.toolchain.build_progress import Task
+from tools.toolchain.errors import MissingPackageError
 from tools.toolchain.part_kinds import HERE, DebianPart
 
 _LEGACY = {
@@ -34,8 +35,17 @@ _PLACES = ("usr/bin", "usr/sbin", "bin", "sbin")
 
 async def make(part: DebianPart, to: Path, task: Task, log: IO[str]) -> None:
     """Unpack the packages into `to`/root, and put what `part` makes into `to`/bin."""
-    await apt.unpack(part.packages, to / "root", task, log, closure=part.closure, without=part.without)
     (to / "bin").mkdir()
+    try:
+        await apt.unpack(part.packages, to / "root", task, log, closure=part.closure, without=part.without)
+    except MissingPackageError:
+        if not part.substitutes:
+            raise
+        shutil.rmtree(to / "apt")
+        script = to / "bin" / part.makes[0]
+        script.write_text(f'#!/bin/sh\nexec {shlex.quote(part.substitute())} "$@"\n')
+        script.chmod(0o755)
+        return
     for file in part.ours:
         shutil.copy(HERE / file, to / "bin")
     for program in part.makes:

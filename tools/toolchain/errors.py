@@ -11,3 +11,7 @@ class ToolchainError(ToolError):
 
 class NotBuiltError(ToolchainError):
     """A part is needed that `toolchain build` has not built yet."""
+
+
+class MissingPackageError(ToolchainError):
+    """The machine's release of Debian or Ubuntu has no package of a name."""

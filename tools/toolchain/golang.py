@@ -1,8 +1,9 @@
-"""The machine's Go compiler, and the flags and environment of every build."""
+"""Choose the Go compiler, and the flags and environment of every build."""
 
 from __future__ import annotations
 
 import os
+import platform
 import re
 import shutil
 from functools import cache
@@ -14,6 +15,18 @@ from tools.toolchain.errors import ToolchainError
 
 REQUIRED = (1, 26, 7)
 """The minimum version: the newest that the go.mod of a part requires."""
+
+PINNED = "go1.26.8"
+"""The version that is downloaded if the machine has no suitable one."""
+
+DOWNLOADS = {
+    ("Linux", "x86_64"): ("linux-amd64", "h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM="),
+    ("Linux", "aarch64"): ("linux-arm64", "h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc="),
+}
+"""Go's name for each system and processor, and the hash of PINNED for it, as in go.sum."""
+
+ISOLATED = {"GOTOOLCHAIN": "local", "GOWORK": "off"}
+"""With these variables, `go` switches to no other version, and ignores the user's workspace."""
 
 FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false")
 """Flags for a short build: no debug information, which the linker drops, no inlining outside the standard library."""
@@ -53,16 +66,33 @@ _ADVICE = (
 
 
 @cache
-def version() -> str:
-    """Return the version of the `go` on the PATH. Raise ToolchainError with what to install if there is none."""
+def users_version() -> str | None:
+    """Return the version of the `go` on the PATH, or None if it is missing or too old."""
     if shutil.which("go") is None:
-        raise ToolchainError(f"`go` was not found on the PATH. {_ADVICE}")
+        return None
     # Run in /, because the go.mod of a module could select another Go.
-    result = run(["go", "env", "GOVERSION"], env=environment(), cwd=Path("/"), check=False)
-    found = re.match(r"go(\d+)\.(\d+)(?:\.(\d+))?", result.stdout)
-    if not found or tuple(int(number or 0) for number in found.groups()) < REQUIRED:
-        raise ToolchainError(f"`go env GOVERSION` says {(result.stdout + result.stderr).strip()!r}. {_ADVICE}")
-    return result.stdout.strip()
+    shown = run(["go", "env", "GOVERSION"], env=os.environ | ISOLATED, cwd=Path("/"), check=False).stdout.strip()
+    found = re.match(r"go(\d+)\.(\d+)(?:\.(\d+))?", shown)
+    return shown if found and tuple(int(number or 0) for number in found.groups()) >= REQUIRED else None
+
+
+def version() -> str:
+    """Return the version that builds the parts. Raise ToolchainError with what to install if there can be none."""
+    if own := users_version():
+        return own
+    if (platform.system(), platform.machine()) not in DOWNLOADS:
+        raise ToolchainError(
+            f"`go` is missing or too old, and no download is pinned for {platform.system()} on {platform.machine()}. "
+            f"{_ADVICE}"
+        )
+    if not (pinned_folder().exists() or shutil.which("go") or shutil.which("apt-get")):
+        raise ToolchainError(f"`go` was not found on the PATH. {_ADVICE}")
+    return PINNED
+
+
+def pinned_folder() -> Path:
+    """Return the folder of the downloaded Go, which may not exist yet."""
+    return store.folder("go-compiler", f"{PINNED}.{platform.machine()}")
 
 
 def caches() -> Path:
@@ -76,13 +106,15 @@ def modules(family: str) -> Path:
 
 
 def environment(family: str = "") -> dict[str, str]:
-    """Return the environment of every `go` command: the local Go, read-only go.mod and go.sum, separate caches."""
+    """Return the environment of every `go` command: the chosen Go, read-only go.mod and go.sum, separate caches."""
+    root = pinned_folder() / "root"
+    pinned = {"GOROOT": str(root), "PATH": os.pathsep.join((str(root / "bin"), *os.get_exec_path()))}
     return (
         os.environ
+        | ({} if users_version() else pinned)
         | TARGET
+        | ISOLATED
         | {
-            "GOTOOLCHAIN": "local",
-            "GOWORK": "off",
             "GOFLAGS": "-mod=readonly -modcacherw",
             "GOCACHE": str(caches() / "build"),
             "GOMODCACHE": str(modules(family)),

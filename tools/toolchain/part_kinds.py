@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import hashlib
 import platform
+import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from tools.toolchain import cache as store
 from tools.toolchain import golang
+from tools.toolchain.errors import ToolchainError
 
 HERE = Path(__file__).parent
 
@@ -101,21 +103,43 @@ class GoPart(Part):
 
 
 @dataclass(frozen=True)
+class GoCompilerPart(Part):
+    """The pinned Go. It is in no part's `needs`: a result depends on Go's version, not on where Go came from."""
+
+    @property
+    def folder(self) -> Path:
+        """Return the folder in which every `go` command looks for it."""
+        return golang.pinned_folder()
+
+
+@dataclass(frozen=True)
 class DebianPart(Part):
     """Programs from unpacked Debian packages."""
 
     packages: tuple[str, ...] = ()
+    """Names without the suffix `t64`, which is added in the releases that have it."""
     closure: bool = False
     """Whether the packages' dependencies are unpacked too."""
     without: tuple[str, ...] = ()
-    """Dependencies that are left out."""
+    """Dependencies that are left out. `*` stands for a version in a name, which differs between releases."""
     ours: tuple[str, ...] = ()
     """Files of this folder that are copied into `bin`, such as a start script."""
+    substitutes: tuple[str, ...] = ()
+    """Programs on the PATH, the first of which is used if the release lacks a package. For parts with one program."""
+
+    def substitute(self) -> str:
+        """Return the path of the first substitute. Raise ToolchainError with what to install if there is none."""
+        if found := next(filter(None, map(shutil.which, self.substitutes)), None):
+            return found
+        raise ToolchainError(
+            f"apt has no package {self.packages[0]}, and the PATH has no substitute: "
+            f"install one of {', '.join(self.substitutes)}"
+        )
 
     def ingredients(self) -> Iterator[bytes]:
         """Yield the recipe and the Debian release, which pins the versions."""
         yield from super().ingredients()
-        yield repr((self.packages, self.closure, self.without, self.ours)).encode()
+        yield repr((self.packages, self.closure, self.without, self.ours, self.substitutes)).encode()
         for name in ("apt.py", "debian.py", *self.ours):
             yield (HERE / name).read_bytes()
         yield platform.freedesktop_os_release().get("VERSION_CODENAME", "").encode()

@@ -216,10 +216,11 @@ CHECKERS = (
         without=(
             "libc6",  # the machine's loader needs the machine's C library
             # 250 MB for graphics hardware, desktops and package scripts, which a headless browser does not use.
-            *("libgl1-mesa-dri", "libllvm15", "libz3-4", "adwaita-icon-theme", "systemd"),
-            *("perl", "libperl5.36", "perl-modules-5.36", "x11-utils", "xdg-utils"),
+            *("libgl1-mesa-dri", "mesa-libgallium", "libllvm*", "libz3-*", "adwaita-icon-theme", "systemd"),
+            *("perl", "libperl5*", "perl-modules-*", "x11-utils", "xdg-utils"),
         ),
         ours=("browser/chromium", "browser/fonts.conf"),
+        substitutes=("google-chrome", "chromium", "chromium-browser"),  # Ubuntu has Chromium only as a snap
     ),
 )
 """Parts that only tests need: checkers of what this project writes, what tests add to a cluster, and a browser."""
@@ -272,7 +273,18 @@ PROGRAMS = (
 )
 """Programs that use Consul, on which `make programs` tries the pages in docs/programs."""
 
-ALL = CLUSTER + ENGINE + CHECKERS + LANGUAGES + OLDEST + PROGRAMS
+MACHINE = (
+    DebianPart(
+        "debian-machine",
+        makes=("debootstrap", "wget", "gpgv", "mkfs.ext4", "qemu-system-x86_64"),
+        packages=("debootstrap", "debian-archive-keyring", "wget", "gpgv", "e2fsprogs", "qemu-system-x86"),
+        closure=True,
+        without=("libc6",),
+    ),
+)
+"""For the test that installs Debian 13 into a folder, and boots it as a virtual machine."""
+
+ALL = CLUSTER + ENGINE + CHECKERS + LANGUAGES + OLDEST + PROGRAMS + MACHINE
 
 PARTS.update({part.name: part for part in ALL})
 _BY_PROGRAM = {program: part for part in ALL for program in part.makes}

@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import random
+import subprocess
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -19,7 +21,11 @@ case "$*" in
 *update*) touch "$APT_CALLS.updated"; exit ;;
 esac
 [ -e "$APT_CALLS.updated" ] || [ -z "$APT_OLD" ] || { echo "404 Not Found"; exit 100; }
-touch libc6_2.36_amd64.deb tool_1.0_amd64.deb
+touch libc6_2.36_amd64.deb tool_1.0_amd64.deb $APT_MORE
+"""
+
+APT_CACHE = """#!/bin/sh
+printf 'Package: %s\\nProvides: virtual\\n\\n' $APT_OFFERS
 """
 
 DPKG_DEB = """#!/bin/sh
@@ -33,12 +39,13 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Put the scripts on the PATH; return the list of apt-get's calls."""
     programs = tmp_path / "programs"
     programs.mkdir()
-    for name, text in {"apt-get": APT_GET, "dpkg-deb": DPKG_DEB}.items():
+    for name, text in {"apt-get": APT_GET, "apt-cache": APT_CACHE, "dpkg-deb": DPKG_DEB}.items():
         (programs / name).write_text(text)
         (programs / name).chmod(0o755)
     monkeypatch.setenv("PATH", f"{programs}:/usr/bin:/bin")
     monkeypatch.setenv("APT_CALLS", str(tmp_path / "calls"))
     monkeypatch.setenv("APT_OLD", "")
+    monkeypatch.setenv("APT_OFFERS", "tool")
     return tmp_path / "calls"
 
 
@@ -89,3 +96,40 @@ def test_a_missing_apt_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPat
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(ToolchainError, match=r"`apt-get` was not found.*Debian or Ubuntu"):
         unpack(tmp_path / "part")
+
+
+def test_the_name_of_this_release_is_downloaded(tmp_path: Path, calls: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("APT_OFFERS", "toolt64")
+    unpack(tmp_path / "part")
+    assert calls.read_text() == "download toolt64\n"
+
+
+def test_any_release_offers_exactly_its_packages(monkeypatch: pytest.MonkeyPatch) -> None:
+    chance, names = random.Random(1), ["lib", "lib1", "lib13", "lib1.3", "lib++", "lib-dev"]  # noqa: S311
+    for _ in range(30):
+        release = {name: name + chance.choice(["", "t64"]) for name in chance.sample(names, chance.randrange(7))}
+        monkeypatch.setenv("APT_OFFERS", " ".join(release.values()))
+        assert apt.offered([*names, "virtual"]) == release
+
+
+def test_dependencies_are_left_out_in_every_release(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("APT_MORE", "libllvm19_1_amd64.deb liburcu8t64_1_amd64.deb libc6-dev_1_amd64.deb")
+    unpacked = unpack(tmp_path / "part", closure=True, without=["libc6", "libllvm*", "liburcu8"])
+    assert unpacked == ["libc6-dev_1_amd64.deb", "tool_1.0_amd64.deb"]
+
+
+def make_browser(to: Path, *substitutes: str) -> None:
+    part = DebianPart("browser", makes=("chromium",), packages=("chromium", "tool"), substitutes=substitutes)
+    with (to / "log").open("w") as log:
+        asyncio.run(debian.make(part, to, Task("part"), log))
+
+
+def test_a_program_on_the_path_stands_in_for_a_missing_package(tmp_path: Path) -> None:
+    make_browser(tmp_path, "no-such-browser", "echo")
+    assert subprocess.check_output([tmp_path / "bin/chromium", "a  page"], text=True) == "a  page\n"
+
+
+@pytest.mark.parametrize(("substitutes", "advice"), [((), "universe"), (("no-browser",), "install one of no-browser")])
+def test_a_missing_package_is_named(tmp_path: Path, substitutes: tuple[str, ...], advice: str) -> None:
+    with pytest.raises(ToolchainError, match=f"no package chromium[.,] .*{advice}"):
+        make_browser(tmp_path, *substitutes)

@@ -24,6 +24,7 @@ FAKE_GO = """#!/bin/sh
 echo "$*" >> "$FAKE_GO_CALLS"
 case $1 in
 env) echo "$FAKE_GO_VERSION" ;;
+mod) mkdir -p "$GOMODCACHE/$3/bin"; sed 's/echo built/echo pinned/' "$0" > "$GOMODCACHE/$3/bin/go" ;;
 list) echo some/package ;;
 build)
     [ -z "$FAKE_GO_FAILS" ] || { echo "main.go:1:1: syntax error"; exit 2; }
@@ -54,9 +55,9 @@ def go(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     }.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(part_kinds, "HERE", tmp_path)
-    golang.version.cache_clear()
+    golang.users_version.cache_clear()
     yield calls
-    golang.version.cache_clear()
+    golang.users_version.cache_clear()
 
 
 def go_part(name: str, after: str = "") -> GoPart:
@@ -228,13 +229,28 @@ def test_cores_and_memory_decide_how_many_builds_run_at_once(cores: int, free_gi
 
 
 @pytest.mark.parametrize("version", ["go1.25.9", "go1.26.1", "go1.9", "devel", ""])
-def test_an_old_go_is_refused_with_what_to_install(monkeypatch: pytest.MonkeyPatch, version: str) -> None:
+def test_an_old_go_downloads_the_pinned_one(monkeypatch: pytest.MonkeyPatch, go: Path, version: str) -> None:
     monkeypatch.setenv("FAKE_GO_VERSION", version)
+    assert golang.version() == golang.PINNED
+    for part in (go_part("first"), go_part("second")):
+        build([part], quiet())
+        assert (part.folder / "bin" / part.name).read_text() == "pinned\n"
+    assert go.read_text().count("mod download") == 1
+
+
+def test_the_pinned_go_is_new_enough(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FAKE_GO_VERSION", golang.PINNED)
+    assert golang.users_version() == golang.PINNED
+
+
+def test_an_old_go_is_refused_where_no_download_is_pinned(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FAKE_GO_VERSION", "go1.25.9")
+    monkeypatch.setattr("platform.system", lambda: "Darwin")
     with pytest.raises(ToolchainError, match=r"Install Go 1\.26\.7"):
         golang.version()
 
 
-def test_a_missing_go_is_an_error_with_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_without_go_and_apt_the_error_says_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(ToolchainError, match=r"`go` was not found on the PATH.*Install Go 1\.26"):
         golang.version()
