@@ -4,6 +4,7 @@ Every process of a cluster is in a cgroup below `/devcluster/<cluster>` from its
 knows what runs, and no file can be outdated: a reused process ID is never taken for a process of the cluster.
 """
 
+import errno
 import os
 import signal
 from dataclasses import dataclass
@@ -17,6 +18,7 @@ ROOT = "devcluster"
 
 # The controllers that kubelet and containerd need in a version 2 cgroup.
 _CONTROLLERS = ("cpu", "cpuset", "io", "memory", "pids", "hugetlb")
+_REQUIRED_CONTROLLERS = ("cpu", "cpuset", "memory", "pids")
 
 
 @dataclass(frozen=True)
@@ -50,6 +52,30 @@ def _hierarchies() -> _Hierarchies:
 def is_version_2() -> bool:
     """Return whether this machine has only a cgroup tree of version 2."""
     return not _hierarchies().legacy
+
+
+def check_usable() -> None:
+    """Raise DevclusterError with what to do if cgroups cannot be created, or would have no controllers."""
+    top = _hierarchies().tracker
+    elsewhere = "run as root in a privileged container or a virtual machine, or use `make up CLUSTER=kind`"
+    if not os.access(top, os.W_OK):
+        raise DevclusterError(f"The cgroups in {top} are read-only: {elsewhere}")
+    if not is_version_2():
+        return
+    offered = (top / "cgroup.controllers").read_text().split()
+    if missing := [name for name in _REQUIRED_CONTROLLERS if name not in offered]:
+        raise DevclusterError(f"The cgroup {top} lacks the controllers {', '.join(missing)}: {elsewhere}")
+    try:
+        _delegate(top)
+    except OSError as error:
+        if error.errno != errno.EBUSY:
+            raise DevclusterError(f"The cgroup {top} cannot delegate controllers ({error}): {elsewhere}") from None
+        # Only the kernel's root cgroup may have both processes and children with controllers; a container's may not.
+        raise DevclusterError(
+            f"The cgroup {top} cannot delegate controllers, because this container's processes are in it. Move them:"
+            f" `mkdir -p {top}/init; for p in $(cat {top}/cgroup.procs);"
+            f" do echo $p > {top}/init/cgroup.procs; done 2>/dev/null`"
+        ) from None
 
 
 @dataclass(frozen=True)

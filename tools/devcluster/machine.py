@@ -142,7 +142,7 @@ class Machine:
         """Return a part's process ID on the host, or None if it does not run."""
         # A part is a session leader. Children of some parts run the same program, and may outlive the part.
         pids = (self.cgroup / part.name).processes()
-        return next((pid for pid in pids if _leads_session(pid) and _program(pid) == part.program), None)
+        return next((pid for pid in pids if _leads_session(pid) and _runs(pid, part.program)), None)
 
     def keep_running(self, part: Part) -> None:
         """Start the part if it does not run."""
@@ -200,11 +200,14 @@ def _leads_session(pid: int) -> bool:
         return False
 
 
-def _program(pid: int) -> str | None:
+def _runs(pid: int, program: str) -> bool:
+    """Return whether the process runs the program, or is about to: as `setsid --fork PROGRAM` or `sh PROGRAM`."""
+    # Not /proc/PID/exe, which resolves links: Debian 13's socat is a link to socat1.
     try:
-        return Path(f"/proc/{pid}/exe").readlink().name.removesuffix(" (deleted)")
+        arguments = Path(f"/proc/{pid}/cmdline").read_text(errors="replace").split("\0")
     except (FileNotFoundError, ProcessLookupError):
-        return None
+        return False
+    return any(Path(argument).name == program for argument in arguments[:3])
 
 
 def _tail(log: Path, lines: int = 8) -> str:

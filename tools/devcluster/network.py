@@ -97,6 +97,8 @@ def lose_packets(machine: Machine, node: Node, share: float) -> None:
 def policy_queue_is_served(machine: Machine) -> bool:
     """Return whether a policy enforcer listens to the node's queue."""
     queues = machine.network / "netfilter" / "nfnetlink_queue"
+    if not queues.exists():  # the kernel loads the module when the first enforcer starts
+        return False
     return any(line.split()[0] == str(POLICY_QUEUE) for line in queues.read_text().splitlines())
 
 

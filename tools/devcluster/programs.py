@@ -49,11 +49,15 @@ def environment() -> dict[str, str]:
     return {"PATH": os.pathsep.join([str(helpers), *_SYSTEM_FOLDERS]), "HOME": "/root"}
 
 
+def system_program(name: str) -> str | None:
+    """Return the path of a program of the distribution, also if the PATH lacks the sbin folders."""
+    return shutil.which(name, path=os.pathsep.join(_SYSTEM_FOLDERS))
+
+
 def check_host() -> None:
     """Raise DevclusterError if this user is not root, or a program is missing."""
     if os.geteuid() != 0:
         raise DevclusterError("Namespaces and mounts need root: run devcluster as root, for example with sudo")
-    path = os.pathsep.join(_SYSTEM_FOLDERS)
-    missing = {package for program, package in _SYSTEM_PROGRAMS.items() if not shutil.which(program, path=path)}
+    missing = {package for program, package in _SYSTEM_PROGRAMS.items() if not system_program(program)}
     if missing:
         raise DevclusterError(f"Programs are missing: install the packages {', '.join(sorted(missing))}")

@@ -1,12 +1,14 @@
 """Start a cluster. Every step does only what is missing, so an interrupted start can be repeated."""
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
-from tools.devcluster import addons, loaded_images, node, ports
-from tools.devcluster.cgroups import ROOT, Cgroup
+from tools.devcluster import addons, kernel_modules, loaded_images, node, ports
+from tools.devcluster.cgroups import ROOT, Cgroup, check_usable
+from tools.devcluster.errors import DevclusterError
 from tools.devcluster.fleet import Fleet
 from tools.devcluster.health import Health
 from tools.devcluster.kubectl import Kubectl
@@ -44,12 +46,18 @@ class Startup:
 
     def run(self) -> None:
         """Return when everything is ready. Raise DevclusterError with the last state if a step exceeds its limit."""
+        check_usable()
         check_inotify(self._needed_inotify_instances())
+        ip_version = self.fleet.record.network.machines.version
+        advice = "" if kernel_modules.load(ip_version) else kernel_modules.advice(ip_version)
         kubeadm = Kubeadm(binary("kubeadm"), self.fleet.state, self.fleet.record.network)
         with self.progress.step("Certificates"):
             kubeadm.make_pki(self.fleet.nodes)
             write_admin_kubeconfig(self.fleet.state, self.fleet.record.api_port)
-        with self.progress.step(f"Machines and network: control plane and {len(self.fleet.nodes)} nodes"):
+        with (
+            self.progress.step(f"Machines and network: control plane and {len(self.fleet.nodes)} nodes"),
+            _advising(advice),
+        ):
             self._start_machines()
         with self.progress.step("Control plane, nodes, images") as step, ThreadPoolExecutor() as pool:
             # Submit in this order, so that no task waits for a later one in the pool.
@@ -64,7 +72,7 @@ class Startup:
         self._apply_addons(kubeadm)
         with self.progress.step("Nodes") as step:
             self._await("all nodes to be Ready", self._health.missing_nodes, _NODES_LIMIT_SECONDS, step)
-        with self.progress.step("DNS, network policies, ingress") as step:
+        with self.progress.step("DNS, network policies, ingress") as step, _advising(advice):
             self._await("DNS, network policies and ingress", self._health.missing_addons, _ADDONS_LIMIT_SECONDS, step)
 
     def _needed_inotify_instances(self) -> int:
@@ -152,3 +160,14 @@ class Startup:
             return missing()
 
         wait_for(what, look, limit, step.say, interval=0.3)
+
+
+@contextmanager
+def _advising(advice: str) -> Generator[None]:
+    """Add the advice, if there is any, to an error of the block."""
+    try:
+        yield
+    except DevclusterError as error:
+        if not advice:
+            raise
+        raise DevclusterError(f"{error}; {advice}") from None
