@@ -1,14 +1,16 @@
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
+# Not in .SHELLFLAGS, which macOS's make 3.81 ignores.
+SHELL := /bin/bash -euo pipefail
 .DEFAULT_GOAL := help
 # The recipes build and start things in the order of their prerequisites.
 .NOTPARALLEL:
 # Many container images set it. Each run of the program would then compile all its modules again.
 export PYTHONDONTWRITEBYTECODE :=
 
-# `make up CLUSTER=current` uses the cluster of the current kubeconfig context instead of the devcluster.
+# Where `make up` runs: devcluster (the local Kubernetes), kind (in Docker), or current (the kubeconfig's current context).
 CLUSTER ?= devcluster
-STACK ?= dev
+# The stack with a default backend and passphrase. kind has its own, because it needs other settings than dev.
+DEV_STACK = $(if $(filter kind,$(CLUSTER)),kind,dev)
+STACK ?= $(DEV_STACK)
 
 VENV := .venv/bin
 STATE := $(CURDIR)/.state
@@ -36,9 +38,16 @@ help: ## List these targets
 
 ##@ Run
 
+KIND_NAME := consul-cluster
+# kind leaves the user's kubeconfig and its current context alone.
+KIND_KUBECONFIG = $(STATE)/kind.kubeconfig
+KIND_FLAGS = --name $(KIND_NAME) --kubeconfig "$(KIND_KUBECONFIG)"
+# Not empty if `make down` also deletes Kubernetes.
+DISPOSABLE = $(filter devcluster/dev kind/kind,$(CLUSTER)/$(STACK))
+
 .PHONY: up
 up: QUIET := --quiet
-up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUSTER=current uses your own
+up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
 	@$(ENV); \
 	pulumi stack select --create $(STACK); \
 	if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then \
@@ -51,24 +60,25 @@ up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUST
 	kubectl get pods --namespace "$$namespace" --output wide; \
 	kubectl exec --namespace "$$namespace" consul-0 -- consul members; \
 	[ -z "$${uiUrl-}" ] || echo "The web UI: $$uiUrl (its CA: pulumi stack output caCertificate --stack $(STACK))"; \
-	if [[ $(STACK) = dev && $${managementToken-} ]]; then \
+	if [[ $(STACK) = $(DEV_STACK) && $${managementToken-} ]]; then \
 		echo "Set up the shell for pulumi and kubectl:"; \
-		echo '    eval "$$(make -s env$(if $(OWN_CLUSTER), CLUSTER=current))"'; \
+		echo '    eval "$$(make -s env$(if $(filter devcluster,$(CLUSTER)),, CLUSTER=$(CLUSTER)))"'; \
 		echo "Then get the token to log in with, store a value, and change a setting:"; \
-		echo "    pulumi stack output managementToken --show-secrets --stack dev"; \
+		echo "    pulumi stack output managementToken --show-secrets --stack $(STACK)"; \
 		echo "    kubectl -n $$namespace exec consul-0 -- consul kv put -token-file /consul/acl/management-token hello world"; \
-		echo "    pulumi config set clientReplicas 5 --stack dev && pulumi up --stack dev"; \
+		echo "    pulumi config set clientReplicas 5 --stack $(STACK) && pulumi up --stack $(STACK)"; \
 	fi
 
 .PHONY: down
-down: $(INSTALLED) ## Destroy the stack dev and the local Kubernetes
+down: known $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CLUSTER as make up does
 	@: "Without a state there is no stack: a first make up was stopped, perhaps before Pulumi was built."; \
-	if [[ $(CLUSTER)/$(STACK) = devcluster/dev && -z "$${PULUMI_BACKEND_URL-}" && ! -e $(STATE)/.pulumi ]]; then exit; fi; \
+	if [[ -n "$(DISPOSABLE)" && -z "$${PULUMI_BACKEND_URL-}" && ! -e $(STATE)/.pulumi ]]; then exit; fi; \
 	$(ENV); \
-	if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then export PULUMI_K8S_DELETE_UNREACHABLE=true; fi; \
+	if [ -n "$(DISPOSABLE)" ]; then export PULUMI_K8S_DELETE_UNREACHABLE=true; fi; \
 	if error=$$(pulumi stack --stack $(STACK) 2>&1 >/dev/null); then pulumi destroy --stack $(STACK) --yes --skip-preview --refresh=false; \
-	elif [[ $(STACK) != dev || $$error != *"no stack named"* ]]; then echo "$$error" >&2; exit 1; fi
+	elif [[ $(STACK) != $(DEV_STACK) || $$error != *"no stack named"* ]]; then echo "$$error" >&2; exit 1; fi
 	@if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then $(VENV)/devcluster down; fi
+	@if [ $(CLUSTER)/$(STACK) = kind/kind ]; then kind delete cluster $(KIND_FLAGS); fi
 
 .PHONY: env
 env: own $(INSTALLED) ## Print the shell settings for pulumi and kubectl: eval "$$(make -s env)"
@@ -76,13 +86,14 @@ env: own $(INSTALLED) ## Print the shell settings for pulumi and kubectl: eval "
 	@$(VENV)/toolchain env
 	@echo 'export PATH="$(CURDIR)/$(VENV):$$PATH"'
 	@if [ $(CLUSTER) = devcluster ]; then $(VENV)/devcluster env; fi
-	@if [ $(STACK) = dev ]; then \
+	@if [ $(CLUSTER) = kind ]; then echo 'export KUBECONFIG="$(KIND_KUBECONFIG)"'; fi
+	@if [ $(STACK) = $(DEV_STACK) ]; then \
 		echo 'export PULUMI_BACKEND_URL="$${PULUMI_BACKEND_URL:-file://$(STATE)}"'; \
 		echo 'export PULUMI_CONFIG_PASSPHRASE="$${PULUMI_CONFIG_PASSPHRASE-development}"'; \
 	fi
 
 .PHONY: preview
-preview: engine ## Preview the stack STACK under the policy pack, without a cluster; COMMENT=FILE writes Markdown
+preview: known engine ## Preview the stack STACK under the policy pack, without a cluster; COMMENT=FILE writes Markdown
 	@# Where the shell has no backend, any will do: dev's.
 	@environment=$$($(MAKE) -s env CLUSTER=current STACK=dev); eval "$$environment"; \
 	$(VENV)/python -m tools.preview $(STACK) $(if $(OWN_CLUSTER),--refresh) \
@@ -142,21 +153,27 @@ bench: tools checkers ## Measure, and print the table of docs/benchmarks.md
 
 ##@ Prepare
 
+.PHONY: known
+known:
+	@case "$(CLUSTER)" in devcluster|kind|current) ;; *) \
+		echo 'CLUSTER = "$(CLUSTER)" cannot be used; allowed: devcluster (the default, a local Kubernetes), kind (in Docker),' \
+			'current (the current context of your kubeconfig). For example: make up CLUSTER=kind' >&2; exit 1 ;; esac
+
 .PHONY: own
-own:
-	@[ $(STACK) = dev ] \
+own: known
+	@[ $(STACK) = $(DEV_STACK) ] \
 		|| [[ "$${PULUMI_BACKEND_URL-}" != "file://$(STATE)" && "$${PULUMI_CONFIG_PASSPHRASE-}" != development ]] \
 		|| { echo "The stack $(STACK) needs its own backend and its own passphrase or secrets provider: those that this shell" \
-			"has from \`make env\` are for dev only. Use another shell; see docs/production.md." >&2; exit 1; }
+			"has from \`make env\` are for $(DEV_STACK) only. Use another shell; see docs/production.md." >&2; exit 1; }
 
 .PHONY: doctor
-doctor: python ## Show what this machine has and lacks for `make up`
-	@python3 -m tools.doctor $(QUIET) $(OWN_CLUSTER)
+doctor: known python ## Show what this machine has and lacks for `make up`
+	@python3 -m tools.doctor $(QUIET) $(OWN_CLUSTER) $(if $(filter kind,$(CLUSTER)),--kind)
 
 .PHONY: python
 python:
 	@python3 -c 'import sys; sys.exit(sys.version_info < (3, 11))' \
-		|| { echo "Python 3.11 or newer is needed as python3: install it, for example with apt-get install python3 python3-venv" >&2; exit 1; }
+		|| { echo "Python 3.11 or newer is needed as python3: install it, for example with apt-get install python3 python3-venv, or brew install python" >&2; exit 1; }
 
 .PHONY: packages
 packages: $(INSTALLED_FOR_TESTS) ## Install the Python packages, those for tests included
@@ -193,6 +210,16 @@ started: $(INSTALLED_FOR_TOOLS)
 current: $(INSTALLED_FOR_TOOLS)
 	@$(BUILD) engine
 	@echo "Using the cluster of the current kubeconfig context."
+
+.PHONY: kind
+kind: engine
+	@mkdir -p -m 700 $(STATE)
+	@[ -e Pulumi.kind.yaml ] || cp examples/kind/Pulumi.dev.yaml Pulumi.kind.yaml
+	@clusters=$$(kind get clusters); \
+	if grep -qx $(KIND_NAME) <<< "$$clusters"; then kind export kubeconfig $(KIND_FLAGS); \
+	else kind create cluster $(KIND_FLAGS) --config examples/kind/cluster.yaml; fi
+	@echo "Waiting up to 300 s for kind's nodes to be Ready …"
+	@kubectl --kubeconfig "$(KIND_KUBECONFIG)" wait nodes --all --for=condition=Ready --timeout=300s
 
 $(INSTALLED_FOR_TOOLS): tools/requirements.txt | python
 	@# All of it on standard error: `make -s env` prints for a shell.

@@ -13,12 +13,12 @@ from collections.abc import Callable, Iterator
 
 from tools import toolchain
 from tools.commands import run
-from tools.devcluster import limits, plan, ports
-from tools.devcluster.cgroups import ROOT, Cgroup, is_version_2
+from tools.devcluster import kernel_modules, limits, plan, ports
+from tools.devcluster.cgroups import ROOT, Cgroup, check_usable, is_version_2
 from tools.devcluster.programs import check_host
 from tools.errors import ToolError
-from tools.toolchain import apt, cache, golang
-from tools.toolchain.part_kinds import GoPart, Part
+from tools.toolchain import apt, cache, golang, parts
+from tools.toolchain.part_kinds import DebianPart, GoPart, Part
 
 GIB = 2**30
 BUILD_DISK_GIB = 12
@@ -28,6 +28,8 @@ CLUSTER_DISK_GIB = 3
 MEMORY_GIB = 5.5
 """The first `make up` takes 5.1 GiB of 24, and less of fewer: then the compilers collect their garbage. A machine that
 is sold with 6 GB reports less."""
+
+_KIND_LIMIT_SECONDS = 60
 
 _CREATE_NODE = """
 ip link add devcluster0 type bridge
@@ -41,18 +43,21 @@ Check = tuple[str, Callable[[], str]]
 """A name, and a function that returns what was found, or raises ToolError with what to do."""
 
 
-def checks(own_cluster: bool) -> Iterator[Check]:
-    """Yield the checks for `make up`; with `own_cluster`, for `make up CLUSTER=current`."""
+def checks(own_cluster: bool, kind: bool = False) -> Iterator[Check]:
+    """Yield the checks for `make up`; with `own_cluster` for CLUSTER=current, and with `kind` for CLUSTER=kind."""
     yield "Python", _python
     engine = toolchain.engine_parts()
-    if own_cluster:
+    if kind:
+        yield "kind", _kind
+    if own_cluster or kind:
         yield "kubectl", _kubectl
         if engine:
-            yield "Go", golang.version
+            yield "Go, to build Pulumi (none is on the PATH)", _go
             yield "disk", lambda: _disk(engine, 0)
         return
-    yield "Go", golang.version
+    yield "Go", _go
     yield "packages", _apt
+    yield "kernel modules", _modules
     yield "root and kernel", _host
     yield "cgroups", _cgroups
     running = _runs_a_cluster()
@@ -75,6 +80,43 @@ def _kubectl() -> str:
     raise ToolError("`kubectl` was not found on the PATH: https://kubernetes.io/docs/tasks/tools/")
 
 
+def _kind() -> str:
+    found = shutil.which("kind")
+    if found is None:
+        raise ToolError("`kind` was not found on the PATH: https://kind.sigs.k8s.io/docs/user/quick-start/")
+    result = run([found, "get", "clusters"], check=False, limit_seconds=_KIND_LIMIT_SECONDS)
+    if result.returncode:
+        raise ToolError(
+            f"kind cannot reach Docker: install and start it, and let this user use it.\n{result.stderr.strip()}"
+        )
+    return found
+
+
+def _go() -> str:
+    return golang.users_version() or f"none that is new enough on the PATH; the build downloads {golang.version()}"
+
+
+def _modules() -> str:
+    check_host()
+    if kernel_modules.load(4):
+        return "loaded"
+    return "not checked: this system has no module files, so they must be built in, or come from a container's host"
+
+
+def _browser() -> str:
+    """Return a line about the browser. Only tests need one, so `make up` does not fail without it."""
+    part = parts.named("chromium")
+    assert isinstance(part, DebianPart)  # noqa: S101 - for the type checker
+    try:
+        apt.check()
+        offered = apt.offered(part.packages)
+        if not offered:
+            return "! browser, for tests only: not checked, because apt has no package lists: apt-get update"
+        return f"✓ browser, for tests only: {'apt' if len(offered) == len(part.packages) else part.substitute()}"
+    except ToolError as error:
+        return f"! browser, for tests only: {error}"
+
+
 def _apt() -> str:
     apt.check()
     return "apt"
@@ -89,9 +131,8 @@ def _host() -> str:
 
 
 def _cgroups() -> str:
-    if is_version_2():
-        return "version 2, on which the local Kubernetes has never been run"
-    return "version 1"
+    check_usable()
+    return "version 2" if is_version_2() else "version 1"
 
 
 def _runs_a_cluster() -> bool:
@@ -138,10 +179,11 @@ def main() -> int:
     """Run the checks and print the results; with --quiet, only what is missing. Return 1 if something is."""
     parser = argparse.ArgumentParser(prog="doctor", description=__doc__.splitlines()[0] if __doc__ else None)
     parser.add_argument("--own-cluster", action="store_true", help="for `make up CLUSTER=current`")
+    parser.add_argument("--kind", action="store_true", help="for `make up CLUSTER=kind`")
     parser.add_argument("--quiet", action="store_true", help="print only what is missing")
     arguments = parser.parse_args()
     missing: set[str] = set()
-    for name, check in checks(arguments.own_cluster):
+    for name, check in checks(arguments.own_cluster, arguments.kind):
         try:
             found = check()
         except (ToolError, OSError) as error:
@@ -151,6 +193,8 @@ def main() -> int:
         else:
             if not arguments.quiet:
                 print(f"✓ {name}: {found}")
+    if not (arguments.quiet or arguments.own_cluster or arguments.kind):
+        print(_browser())
     return 1 if missing else 0
 
 

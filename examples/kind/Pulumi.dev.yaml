@@ -1,4 +1,4 @@
-# Settings of the stack dev for the nodes in cluster.yaml. The README says how to use them.
+# Settings for the nodes in cluster.yaml. The first `make up CLUSTER=kind` copies them to Pulumi.kind.yaml.
 encryptionsalt: v1:FHA2fdMk4js=:v1:PwJeUJs8qzD52c7U:cwdlptT2ZfyuX7TAEY7LeucMkgEsog==
 config:
   consul-cluster:environment: development

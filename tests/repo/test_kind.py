@@ -1,23 +1,41 @@
-"""The example for kind. There is no Docker here, so nothing runs it, but its files are valid."""
+"""`make up CLUSTER=kind` with the real kind, as far as it gets without Docker."""
 
 import json
+import re
+import shlex
 import subprocess
+import sys
+from pathlib import Path
 
+import pytest
 import yaml
 
 from consul_cluster.settings import Settings
+from tests.support.environment import clean_environment
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 
 EXAMPLE = PROJECT_DIR / "examples" / "kind"
 
 
-def test_kind_accepts_its_configuration() -> None:
-    """kind reads the configuration before it calls Docker, which it must not find here."""
-    command = [toolchain.binary("kind"), "create", "cluster", "--config", EXAMPLE / "cluster.yaml"]
-    environment = {"PATH": "/nonexistent", "KIND_EXPERIMENTAL_PROVIDER": "docker"}
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False)
-    assert 'exec: "docker": executable file not found' in result.stderr
+def without_docker(*command: str) -> subprocess.CompletedProcess[str]:
+    environment = {"PATH": str(toolchain.binary("kind").parent), "KIND_EXPERIMENTAL_PROVIDER": "docker"}
+    return subprocess.run(command, cwd=PROJECT_DIR, env=environment, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.parametrize("verb", ["get", "create", "export", "delete"])
+def test_kind_accepts_the_commands_of_the_makefile(verb: str, tmp_path: Path) -> None:
+    """kind reads its arguments and its configuration before it calls Docker."""
+    make = ["make", "--dry-run", "kind", "down", "CLUSTER=kind", f"STATE={tmp_path}"]
+    recipes = subprocess.check_output(make, cwd=PROJECT_DIR, env=clean_environment(), text=True)
+    (command,) = re.findall(rf"kind {verb} [^;)]*", recipes)
+    assert 'exec: "docker": executable file not found' in without_docker(*shlex.split(command)).stderr
+
+
+def test_doctor_says_that_docker_is_missing() -> None:
+    result = without_docker(sys.executable, "-m", "tools.doctor", "--kind")
+    assert result.returncode == 1
+    assert "✗ kind: kind cannot reach Docker: install and start it" in result.stderr
 
 
 def test_the_settings_are_valid_and_encrypted_as_those_of_the_stack_dev() -> None:

@@ -84,3 +84,12 @@ def test_a_later_build_needs_no_more_space(
     (golang.caches() if interrupted else parts.named("pulumi").folder).mkdir(parents=True)
     set_free(monkeypatch, 0)
     assert dict(doctor.checks(own_cluster=True))["disk"]() == "0 GiB"
+
+
+def test_a_release_without_chromium_needs_a_browser_on_the_path(tmp_path: Path) -> None:
+    for name in ("apt-get", "apt-cache", "dpkg-deb"):
+        (tmp_path / name).write_text("#!/bin/sh\necho Package: fonts-dejavu-core\n")
+        (tmp_path / name).chmod(0o755)
+    assert "! browser, for tests only: apt has no package chromium" in run(path=tmp_path).stdout
+    (tmp_path / "google-chrome").touch(mode=0o755)
+    assert f"✓ browser, for tests only: {tmp_path}/google-chrome" in run(path=tmp_path).stdout
