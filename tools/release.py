@@ -17,6 +17,15 @@ _UNRELEASED = "## [Unreleased]\n"
 _WITH_ADDRESS = ("pyproject.toml", "README.md", "components/README.md", "docs/*.md", "examples/*/README.md")
 """The files that name this repository and its last release."""
 
+_FROM_A_RELEASE = {
+    "pip install .    # in this clone": 'pip install "consul-cluster @ git+https://{address}@v{version}"',
+    'pulumi package add "$plugin"': "pulumi package add {address}/plugin@v{version}",
+}
+"""Commands that work in a clone without tags, and what the first release writes in their place."""
+
+_DESCRIPTION = "components/README.md"
+"""The package's description. It is read outside the repository, so a release makes its links absolute."""
+
 
 class ReleaseError(Exception):
     """The version or the changelog does not allow a release."""
@@ -52,9 +61,12 @@ def write_version(root: Path, address: str, version: str) -> None:
     # The address, and what a link has before the version. Another repository's name may begin with this one's.
     link = re.compile(rf"""{re.escape(old)}(?![\w-])(?:([^\s)"]*?[@/]v)\d+\.\d+\.\d+)?""")
     for file in (file for pattern in _WITH_ADDRESS for file in root.glob(pattern)):
-        file.write_text(
-            link.sub(lambda found: address + (f"{found[1]}{version}" if found[1] else ""), file.read_text())
-        )
+        text = link.sub(lambda found: address + (f"{found[1]}{version}" if found[1] else ""), file.read_text())
+        for in_clone, released in _FROM_A_RELEASE.items():
+            text = text.replace(in_clone, released.format(address=address, version=version))
+        if file == root / _DESCRIPTION:
+            text = text.replace("](../", f"](https://{address}/blob/v{version}/")
+        file.write_text(text)
     text = pyproject.read_text()
     pyproject.write_text(re.sub('^version = "[^"]*"', f'version = "{version}"', text, count=1, flags=re.MULTILINE))
 

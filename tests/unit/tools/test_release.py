@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tools.release import ReleaseError, as_notes, release, write_version
+from tools.release import ROOT, ReleaseError, as_notes, release, write_version
 
 DAY = date(2026, 12, 22)
 CHANGELOG = """\
@@ -58,3 +58,20 @@ def test_the_version_and_the_links_to_this_repository_are_replaced(tmp_path: Pat
         write_version(tmp_path, address, version)
         for file, text in written.items():
             assert (tmp_path / file).read_text() == text.format(address=address, version=version)
+
+
+@pytest.mark.parametrize(
+    ("page", "released"),
+    [
+        ("README.md", 'pip install "consul-cluster @ git+https://github.com/our/consul@v9.0.0"\n'),
+        ("components/README.md", "](https://github.com/our/consul/blob/v9.0.0/docs/settings.md)"),
+        ("docs/other-languages.md", "pulumi package add github.com/our/consul/plugin@v9.0.0\n"),
+    ],
+)
+def test_pages_have_no_placeholder_and_a_release_writes_its_address(tmp_path: Path, page: str, released: str) -> None:
+    assert "OWNER/REPOSITORY" not in (ROOT / page).read_text()
+    (tmp_path / page).parent.mkdir(exist_ok=True)
+    for file in ("pyproject.toml", page):
+        (tmp_path / file).write_text((ROOT / file).read_text())
+    write_version(tmp_path, "github.com/our/consul", "9.0.0")
+    assert released in (tmp_path / page).read_text()
