@@ -32,7 +32,7 @@ def _wanted(names: list[str]) -> list[Part]:
         "languages": lambda: parts.LANGUAGES,
         "oldest": lambda: parts.OLDEST,
         "programs": lambda: parts.PROGRAMS,
-        "machine": lambda: parts.MACHINE + parts.CLUSTER + parts.ENGINE,  # it lacks the user's Pulumi and kubectl
+        "machine": lambda: parts.MACHINE + toolchain.cluster_parts() + parts.ENGINE,
     }
     names = names or ["cluster", "engine"]  # parts for tests are built only if named
     return [part for name in names for part in (kinds[name]() if name in kinds else (parts.named(name),))]
