@@ -1,7 +1,8 @@
 """`make up` on a stock Debian 13 without Go. Needs `toolchain build machine` and an x86-64 processor.
 
 The whole stack runs from Debian 13's packages on this machine's kernel. Debian's own kernel, systemd and cgroup v2 run
-in an emulator, which is many times slower, so that cluster has one node and one Consul agent.
+in an emulator, which is many times slower, so that cluster has one node and one Consul agent. Run no other
+cluster beside it: clusters have priority, and would leave the emulator too little processor time.
 """
 
 import re
@@ -45,7 +46,9 @@ step pod kubectl run consul --image {toolchain.CONSUL_IMAGE} --port 8500 --expos
     --overrides '{{"spec": {{"containers": [{{"name": "consul",
         "readinessProbe": {{"tcpSocket": {{"port": 8500}}}}}}]}}}}'
 step ready kubectl wait pod/consul --for condition=Ready --timeout 180s
-step members kubectl exec consul -- consul members -http-addr consul.default.svc.cluster.local:8500
+# kube-proxy learns of the ready pod a moment later.
+step members timeout 60 kubectl exec consul -- \\
+    sh -c 'until consul members -http-addr consul.default.svc.cluster.local:8500; do sleep 1; done'
 step modules cat /proc/modules
 step ipv6-modules modprobe --all {" ".join(kernel_modules.needed(6))}
 step down devcluster down

@@ -69,7 +69,7 @@ class Fleet:
         return node.containerd(binary, node.config_folder(self.state, worker))
 
     def agents(self, worker: Node) -> list[Part]:
-        """Return the parts of a worker that need the API server."""
+        """Return the parts of a worker that need the API server: kubelet, then kube-proxy."""
         config = node.config_folder(self.state, worker)
         return [
             node.kubelet(self._kubernetes, self.state, worker, config),

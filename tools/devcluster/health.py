@@ -49,6 +49,16 @@ class Health:
         """Return that the API server does not answer or is not ready."""
         return None if self.kubectl.is_ready() else "the API server is not ready"
 
+    def missing_addresses(self) -> str | None:
+        """Return the nodes that have not registered with their address."""
+        try:
+            nodes = self.kubectl.get("nodes")["items"]
+        except DevclusterError as error:
+            return str(error)
+        registered = {node["metadata"]["name"] for node in nodes if node["status"].get("addresses")}
+        lacking = [node.name for node in self.fleet.nodes if node.name not in registered]
+        return f"not registered yet: {', '.join(lacking)}" if lacking else None
+
     def missing_nodes(self) -> str | None:
         """Return the nodes that are not Ready, or have not renewed their lease."""
         # Not later, because kubectl may take longer than a lease on a busy machine.

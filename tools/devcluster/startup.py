@@ -65,7 +65,7 @@ class Startup:
             runtimes = {worker: pool.submit(self._start_runtime, worker) for worker in self.fleet.nodes}
             loads = [pool.submit(self._load, worker, runtimes[worker], archives) for worker in self.fleet.nodes]
             self._start_control_plane(step)
-            self._start_agents(runtimes)
+            self._start_agents(runtimes, step)
             for done, load in enumerate(loads):
                 step.say(f"images are loaded into {done} of {len(loads)} nodes")
                 load.result()
@@ -137,11 +137,22 @@ class Startup:
         for archive in self.archives:
             loaded_images.load(self.fleet.worker(worker), archive)
 
-    def _start_agents(self, runtimes: Mapping[Node, Future[None]]) -> None:
-        for worker, runtime in runtimes.items():
-            runtime.result()
-            for agent in self.fleet.agents(worker):
-                self.fleet.worker(worker).keep_running(agent)
+    def _start_agents(self, runtimes: Mapping[Node, Future[None]], step: Step) -> None:
+        fleet = self.fleet
+        agents = {worker: fleet.agents(worker) for worker in runtimes}
+        for worker, (kubelet, _) in agents.items():
+            runtimes[worker].result()
+            fleet.worker(worker).keep_running(kubelet)
+
+        def missing() -> str | None:
+            for worker, (kubelet, _) in agents.items():
+                fleet.worker(worker).check_alive(kubelet)
+            return self._health.missing_addresses()
+
+        # On a slow machine, kube-proxy stops waiting for its node's address, and then exits when the address appears.
+        wait_for("the nodes to register", missing, _NODES_LIMIT_SECONDS, step.say, interval=0.3)
+        for worker, (_, proxy) in agents.items():
+            fleet.worker(worker).keep_running(proxy)
 
     def _agents(self) -> Iterator[tuple[Machine, Part]]:
         for worker in self.fleet.nodes:
