@@ -1,6 +1,12 @@
-"""Hypothesis sets no limit of time for an example: on a busy machine, any example may take longer than its 200 ms."""
+"""Settings for all unit tests."""
+
+import gc
 
 from hypothesis import settings
 
+# On a busy machine, any example may take longer than Hypothesis' limit of 200 ms.
 settings.register_profile("busy", deadline=None)
 settings.load_profile("busy")
+
+# With the default of 700, the collector visits the classes of Pulumi's SDKs again and again.
+gc.set_threshold(100_000)

@@ -16,7 +16,14 @@ TRANSFER = "management operator raft transfer-leader"
 
 
 def stop(
-    folder: Path, *, me: int, voters: int, dead: Collection[int] = (), leader: int = 0, transfer: str = ""
+    folder: Path,
+    *,
+    me: int,
+    voters: int,
+    dead: Collection[int] = (),
+    leader: int = 0,
+    transfer: str = "",
+    limit: int = 20,
 ) -> tuple[list[str], int]:
     """Stop server `me`; return the calls other than reads, and how many seconds the script waited.
 
@@ -27,15 +34,17 @@ def stop(
         for server in range(voters)
     ]
     write_state(folder, [*servers, autopilot_server(9, "non-voter")])
-    return run(folder, me, f"cat {folder}/state", f"echo leader = {str(me == leader).lower()}", transfer)
+    return run(folder, me, f"cat {folder}/state", f"echo leader = {str(me == leader).lower()}", transfer, limit=limit)
 
 
 def write_state(folder: Path, servers: list[str]) -> None:
     (folder / "state").write_text("".join([AUTOPILOT_HEADER, *servers]))
 
 
-def run(folder: Path, me: int, state: str, info: str, transfer: str = "", answers: str = "") -> tuple[list[str], int]:
-    """Stop server `me`; the other arguments are what each program does, as shell code."""
+def run(
+    folder: Path, me: int, state: str, info: str, transfer: str = "", answers: str = "", limit: int = 20
+) -> tuple[list[str], int]:
+    """Stop server `me`, which waits at most `limit` seconds. The strings are what each program does, as shell code."""
     write_program(folder, "curl", answers)
     calls = f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls'
     program = f'case "$*" in *"autopilot state") {state};; info) {info} ;; *) {calls}; {transfer} ;; esac'
@@ -51,7 +60,7 @@ def run(folder: Path, me: int, state: str, info: str, transfer: str = "", answer
     }
     script = read_script(SCRIPTS / "servers.sh", SCRIPTS / "stop.sh")
     result = subprocess.run(
-        ["sh", "-c", script, "stop", "20", "10", "http://127.0.0.1:8500"],
+        ["sh", "-c", script, "stop", str(limit), "10", "http://127.0.0.1:8500"],
         env=environment,
         capture_output=True,
         check=False,
@@ -139,5 +148,5 @@ def test_it_waits_as_components_quorum_says(tmp_path: Path, voters: int) -> None
     for dead in range(voters - 1):
         folder = tmp_path / str(dead)
         folder.mkdir()
-        _, waited = stop(folder, me=0, voters=voters, dead=set(range(1, dead + 1)))
+        _, waited = stop(folder, me=0, voters=voters, dead=set(range(1, dead + 1)), limit=2)
         assert (waited == 0) is (voters - 1 - dead >= majority(voters))

@@ -78,7 +78,7 @@ esac""",
         "CLIENTS": "1",
         "SERVERS": "consul-0 consul-1 consul-2",
         "TIMEOUT": "3",
-        "RELOAD_TIMEOUT": "30",
+        "RELOAD_TIMEOUT": "8",
         "OUTSIDE_AGENTS": "vm-1 vm-2",
         "HTTPS_PORT": "8501",
         "CONSUL_HTTP_ADDR": "https://servers",
@@ -198,7 +198,7 @@ def test_an_agent_that_does_not_serve_its_current_certificate_is_named(
     code, said = check(tmp_path, MEMBERS, PEERS, curl=curl)
     assert code == 1
     assert said == (
-        f"Not every agent serves its current certificate after 30 s:\nconsul-1.consul.here.svc:8300: {complaint}\n"
+        f"Not every agent serves its current certificate after 8 s:\nconsul-1.consul.here.svc:8300: {complaint}\n"
     )
 
 

@@ -55,7 +55,7 @@ def run(
     (folder / "token").write_text("the token")
     fake_clock(folder)
     curl = folder / "curl"
-    curl.write_text(f"#!{sys.executable}\n{Path(fake_keyring.__file__).read_text()}")
+    curl.write_text(f"#!{sys.executable} -S\n{Path(fake_keyring.__file__).read_text()}")
     curl.chmod(0o755)
     for program in ("curl", "sed", "tr", "cut", "sha256sum", "cat", "date"):
         log_arguments(folder, program)

@@ -56,7 +56,8 @@ def preflight(
         status = "leader" if server == leader else "voter"
         (folder / f"server-{server}").write_text(autopilot_server(server, status, healthy=server not in dead))
     (folder / "header").write_text(AUTOPILOT_HEADER)
-    (folder / "dead").write_text(" ".join(f"consul-{server}" for server in (*dead, *unseen)))
+    gone = "|".join(f"consul-{server}" for server in (*dead, *unseen)) or "none"
+    resolves = f"[ $(wc -l < {folder}/ticks) -gt {silent} ]" if silent else ":"
     refused = "|".join(f"consul-{server}" for server in crashing) or "none"
     write_program(
         folder,
@@ -74,14 +75,14 @@ case "$*" in
         cat {folder}/header {folder}/server-*
     fi ;;
 *list-peers)
-    [ $(wc -l < {folder}/ticks) -gt {silent} ] || {{ echo "lookup $name.consul.here.svc: i/o timeout" >&2; exit 1; }}
+    {resolves} || {{ echo "lookup $name.consul.here.svc: i/o timeout" >&2; exit 1; }}
     case $name in
     {refused}) echo "{REFUSED_BY_AGENT}" ;;
     *) echo "lookup $name.consul.here.svc: no such host" ;;
     esac >&2
     exit 1 ;;
 leave)
-    case " $(cat {folder}/dead) " in *" $name "*) exit 1 ;; esac
+    case $name in {gone}) exit 1 ;; esac
     echo "$name leaves" >> {folder}/calls
     yes | head -n {doubts} > {folder}/doubts
     sed -i 's/ leader$/ voter/; s/ voter$/ non-voter/' {folder}/server-${{name#*-}} ;;
@@ -97,9 +98,9 @@ esac
     write_program(
         folder,
         "curl",
-        f"[ $(wc -l < {folder}/ticks) -gt {silent} ] || {{ echo 'Resolving timed out' >&2; exit 28; }}\n"
+        f"{resolves} || {{ echo 'Resolving timed out' >&2; exit 28; }}\n"
         f'for word in "$@"; do case $word in https://*) name=${{word#https://}};; esac; done; name=${{name%%.*}}\n'
-        f'case " $(cat {folder}/dead) " in *" $name "*) echo refused >&2; exit 7;; esac\n'
+        f"case $name in {gone}) echo refused >&2; exit 7;; esac\n"
         f"[ -e {folder}/server-${{name#*-}} ] || {{ echo refused >&2; exit 7; }}\necho '[\"10.96.0.1:8300\"]'",
     )
     (folder / "returns").write_text("".join(f"{server}\n" for server in returns))
@@ -112,16 +113,15 @@ def without_answer(folder: Path, why: str) -> None:
     write_program(folder, "consul", f"echo '{why}' >&2; exit 1")
 
 
-def run(folder: Path, servers: int, *, allowed: bool = False, starts_over: bool = False) -> tuple[int, str, list[str]]:
+def run(folder: Path, servers: int, *, allowed=False, starts_over=False, pause=4) -> tuple[int, str, list[str]]:
     fake_clock(folder)
-    write_program(
-        folder,
-        "sleep",
-        f"""
+    # Each sleep takes `pause` seconds, which saves looks at the servers: each starts many processes.
+    sleep = f"""
+printf '%{pause}s' | tr ' ' '\\n' >> {folder}/ticks
 [ $1 = 12 ] && [ -s {folder}/returns ] || exit 0
 sed -i 's/ non-voter$/ voter/' {folder}/server-$(head -n 1 {folder}/returns)
-sed -i 1d {folder}/returns""",
-    )
+sed -i 1d {folder}/returns"""
+    write_program(folder, "sleep", sleep)
     (folder / "calls").touch()
     environment = {
         "PATH": f"{folder}:/usr/bin:/bin",
@@ -346,10 +346,9 @@ def test_a_server_that_dns_does_not_find_is_not_taken_for_dead(tmp_path: Path, w
 def test_servers_with_expired_certificates_get_time_to_read_new_ones(tmp_path: Path) -> None:
     without_answer(tmp_path, "tls: failed to verify certificate: x509: certificate has expired or is not yet valid")
     write_program(tmp_path, "curl", "echo 'curl: (60) SSL certificate problem: certificate has expired' >&2; exit 60")
-    code, said, calls = run(tmp_path, 3)
+    code, said, calls = run(tmp_path, 3, pause=0)
     assert (code, calls) == (1, [])
     assert "certificate has expired" in said
-    # The clock ticks at each look.
     assert len((tmp_path / "ticks").read_text()) > 100 + 20
 
 
