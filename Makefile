@@ -17,24 +17,18 @@ STATE := $(CURDIR)/.state
 INSTALLED := .venv/installed
 INSTALLED_FOR_TOOLS := .venv/installed-for-tools
 INSTALLED_FOR_TESTS := .venv/installed-for-tests
-RESULTS := $(STATE)/test-results
 # Every package is listed with its hashes, so pip need not look for dependencies.
 PINNED := --no-deps --require-hashes
 OWN_CLUSTER = $(if $(filter current,$(CLUSTER)),--own-cluster)
 # How often `make soak` causes each fault.
 RUNS ?= 3
-# End-to-end tests that measure gaps between writes: beside other tests, Consul's leader loses its quorum for seconds.
-ALONE := changes.py faults.py certificates.py rotation.py upgrade.py
-# The tests of other programs, which need more tools than the others.
-PROGRAMS := tests/e2e/test_programs.py
-# Tests of one file share what its fixtures bring up.
-IN_PARALLEL := --numprocesses=2 --dist=loadfile
+RUN_AREAS := $(VENV)/python -m tests.support.areas
 # In two steps, so that a failure of the first stops the recipe.
 ENV = environment=$$($(MAKE) -s env CLUSTER=$(CLUSTER) STACK=$(STACK)); eval "$$environment"
 
 .PHONY: help
 help: ## List these targets
-	@sed -nE -e 's/^##@ (.*)/\n\1/p' -e 's/^([a-z]+):.*## (.*)/  \1\t\2/p' $(MAKEFILE_LIST) | sed 's/\$$\$$/$$/' | expand -t 14
+	@sed -nE -e 's/^##@ (.*)/\n\1/p' -e 's/^([a-z0-9]+):.*## (.*)/  \1\t\2/p' $(MAKEFILE_LIST) | sed 's/\$$\$$/$$/' | expand -t 14
 
 ##@ Run
 
@@ -102,39 +96,28 @@ preview: known engine ## Preview the stack STACK under the policy pack, without 
 ##@ Develop
 
 .PHONY: unit
-unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests: they need the Python packages only
-	@$(VENV)/python -m pytest --quiet $(IN_PARALLEL) tests/unit
+unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they need the Python packages only
+	@$(RUN_AREAS) unit
 
 .PHONY: test
-test: lint tools checkers ## Run all tests, end-to-end included, and list the ten slowest
-	@rm -rf $(RESULTS); \
-	trap '$(VENV)/python -m tests.support.slowest $(RESULTS)/*.xml' EXIT; \
-	run() { echo "pytest $$*"; $(VENV)/python -m pytest --junitxml="$(RESULTS)/$$1.xml" "$${@:2}"; }; \
-	run unit tests/unit $(IN_PARALLEL); \
-	run repo tests/repo; \
-	run preview tests/preview $(IN_PARALLEL); \
-	: "The limits of the devcluster's own tests are seconds, so nothing runs beside them."; \
-	run devcluster tests/e2e/test_devcluster.py; \
-	: "The first failure ends the run: in a broken cluster every test would wait in vain."; \
-	run faults $(addprefix tests/e2e/test_,$(ALONE)) -m "not soak" --exitfirst; \
-	: "Most tests wait most of the time, so two clusters share the machine."; \
-	run e2e tests/e2e -m "not soak" $(IN_PARALLEL) --exitfirst \
-		$(addprefix --ignore=tests/e2e/test_,devcluster.py $(ALONE))
+test: lint ## Run the unit tests, and try every feature on a local Kubernetes
+	@$(RUN_AREAS) unit scripts quick journey
+
+.PHONY: e2e
+e2e: $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; without AREA, list the areas
+	@$(RUN_AREAS) "$(AREA)"
 
 .PHONY: soak
-soak: tools checkers ## Cause every fault under load RUNS times (3), and run the tests that take minutes; HOURS=n: change clusters for n hours instead
-	@$(VENV)/toolchain build oldest
+soak: tools checkers ## Time faults (RUNS times, 3) and changes under load; HOURS=n: change clusters for n hours instead
 ifdef HOURS
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
 else
-	@$(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e/test_faults.py
-	@$(VENV)/python -m pytest --timeout=3600 -m soak tests/e2e --ignore=$(PROGRAMS)
+	@$(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e
 endif
 
 .PHONY: programs
-programs: tools $(INSTALLED_FOR_TESTS) ## Try the pages in docs/programs with the real programs; needs micromamba and Maven
-	@$(VENV)/toolchain build programs
-	@$(VENV)/python -m pytest --timeout=3600 $(PROGRAMS)
+programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/programs with the real programs; needs micromamba and Maven
+	@$(RUN_AREAS) programs
 
 .PHONY: lint
 lint: $(INSTALLED_FOR_TESTS) ## Check style, types and generated files
@@ -179,7 +162,7 @@ python:
 packages: $(INSTALLED_FOR_TESTS) ## Install the Python packages, those for tests included
 
 # Tests also need the last version of Consul. Built beside Consul, it takes a third of the time.
-test soak: WITH := consul-previous-image
+soak: WITH := consul-previous-image
 
 .PHONY: tools
 tools: $(INSTALLED) ## Build Pulumi and the local Kubernetes

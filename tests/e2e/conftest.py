@@ -1,6 +1,6 @@
-"""A Kubernetes cluster and a stack for the end-to-end tests of each worker, separate from those of the user."""
+"""A Kubernetes cluster and a stack for the end-to-end tests, separate from those of the user."""
 
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from typing import Any
 
 import pytest
@@ -12,14 +12,8 @@ from tests.support.local_kubernetes import local_kubernetes
 from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION, REGISTERING
 from tests.support.stack import Stack
-from tools import toolchain
+from tests.support.writes import LONGEST_GAP_SECONDS
 from tools.devcluster.local_kubernetes import LocalKubernetes
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options of `make soak`."""
-    parser.addoption("--soak", type=int, default=0, metavar="RUNS", help="cause all of FAULTS, RUNS times")
-    parser.addoption("--hours", type=float, default=1, help="how long soak.py changes clusters")
 
 
 @pytest.hookimpl(wrapper=True)
@@ -33,23 +27,17 @@ def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.T
 
 
 @pytest.fixture(scope="session")
-def cluster(tmp_path_factory: pytest.TempPathFactory, worker_id: str) -> Iterator[LocalKubernetes]:
+def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernetes]:
     """Yield a local Kubernetes with three nodes and the Consul image."""
-    with local_kubernetes(f"e2e-{worker_id}", tmp_path_factory.mktemp("devcluster")) as cluster:
+    with local_kubernetes("e2e", tmp_path_factory.mktemp("devcluster")) as cluster:
         yield cluster
 
 
 @pytest.fixture(scope="session")
-def first_image() -> str:
-    """Return the image with which the development stack starts. test_changes starts with another one, and upgrades."""
-    return toolchain.CONSUL_IMAGE
-
-
-@pytest.fixture(scope="session")
-def stack(cluster: LocalKubernetes, first_image: str, tmp_path_factory: pytest.TempPathFactory) -> Stack:
-    """Return the updated development stack. Tests must undo their changes, except test_changes' upgrade."""
+def stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Stack:
+    """Return the updated development stack. Tests must undo their changes."""
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(E2E_DEVELOPMENT | REGISTERING | {"image": first_image})
+    stack.configure(E2E_DEVELOPMENT | REGISTERING)
     stack.up()
     return stack
 
@@ -107,3 +95,17 @@ def settings(stack: Stack) -> Iterator[dict[str, Any]]:
     if stack.settings != before:
         stack.configure(before)
         stack.up()
+
+
+@pytest.fixture
+def check_gap(request: pytest.FixtureRequest) -> Callable[[float, float], None]:
+    """Return a function that reports the longest gap between two writes beside its aim, both in seconds.
+
+    An outage fails the test. A missed aim fails only `make soak`, at its end: the gap also depends on the machine.
+    """
+
+    def check(seconds: float, aim: float) -> None:
+        request.node.user_properties.append(("gap", (seconds, aim)))
+        assert seconds <= max(aim, LONGEST_GAP_SECONDS), "the writes had an outage"
+
+    return check

@@ -149,7 +149,6 @@ def test_one_service_alone_gets_an_annotation(consul: Consul) -> None:
     assert [each["name"] for each in services if "example.com/hostname" in each.get("annotations", {})] == ["consul-ui"]
 
 
-@pytest.mark.soak
 def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consul) -> None:
     def update(**changes: Any) -> dict[str, str]:
         stack.configure(stack.settings | changes)
@@ -178,7 +177,6 @@ def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consu
     update(serviceKeys=[1, 2])
 
 
-@pytest.mark.soak
 def test_all_agents_accept_large_values_and_many_connections(callers: Consul, stack: Stack, consul: Consul) -> None:
     def put(agent: str, size: int) -> str:
         consul.run(agent, "sh", "-c", f"head -c {size} /dev/zero >/tmp/value")

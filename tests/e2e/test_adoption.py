@@ -36,7 +36,6 @@ def changes(stack: Stack) -> set[str]:
     return {f"{type_.rpartition(':')[2]} {name}" for *_, type_, name in changed}
 
 
-@pytest.mark.soak
 def test_a_lost_state_is_recreated(production: Stack, consul: Consul) -> None:
     outputs, pods, restarts = production.outputs(), consul.uids(), consul.restarts()
     production.lose_state()

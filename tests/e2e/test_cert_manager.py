@@ -16,8 +16,6 @@ from tests.support.stack import Stack
 from tools.devcluster.addons import CERT_MANAGER_NAMESPACE
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-pytestmark = pytest.mark.soak
-
 ISSUER = "consul-ca"
 SETTINGS: dict[str, Any] = {
     "environment": "development",
@@ -114,7 +112,7 @@ def test_an_issuer_of_another_ca_is_refused_until_it_is_corrected(
 
 
 def test_rotations_to_cert_manager_and_back_lose_no_write(
-    cluster: LocalKubernetes, own: OwnCa, tmp_path_factory: pytest.TempPathFactory
+    cluster: LocalKubernetes, own: OwnCa, tmp_path_factory: pytest.TempPathFactory, check_gap
 ) -> None:
     stack = Stack(tmp_path_factory.mktemp("going-over"), "going-over", kubeconfig=cluster.kubeconfig)
     three = {"storageNodes": ["node-1", "node-2", "node-3"], "serverReplicas": 3, "clientReplicas": 3}
@@ -132,5 +130,5 @@ def test_rotations_to_cert_manager_and_back_lose_no_write(
             assert issuers(consul) == {f"CN={issuer}"}
     judge(load.history)
     # The second step of each rotation restarts all agents. Two runs measured 1.7 s and 2.0 s; the cause is not known.
-    assert load.longest_gap() <= 3
+    check_gap(load.longest_gap(), 3)
     stack.pulumi("destroy", "--yes", "--skip-preview")

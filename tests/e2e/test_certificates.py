@@ -18,7 +18,7 @@ def all_expire_at(consul: Consul, end: datetime) -> bool:
     return {certificate.not_valid_after_utc for certificate in served(consul).values()} == {end}
 
 
-def test_a_renewal_restarts_no_agent(stack: Stack, consul: Consul) -> None:
+def test_a_renewal_restarts_no_agent(stack: Stack, consul: Consul, check_gap) -> None:
     agents, restarts = consul.uids(), consul.restarts()
     end = now() + timedelta(days=29)
     shorten(stack, consul, end)
@@ -31,10 +31,9 @@ def test_a_renewal_restarts_no_agent(stack: Stack, consul: Consul) -> None:
     assert all(certificate.not_valid_after_utc > end for certificate in issued(stack).values())
     assert (consul.uids(), consul.restarts()) == (agents, restarts)
     judge(load.history)
-    assert load.longest_gap() <= allowed_gap(0.5)
+    check_gap(load.longest_gap(), allowed_gap(0.5))
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize(
     ("ca", "changed"),
     [(False, {}), (True, {"logLevel": "warn"})],

@@ -6,8 +6,6 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul, client_names, ready, server_names, wait_for
 from tests.support.stack import Stack
 from tools import toolchain
@@ -43,7 +41,6 @@ def times_waited(consul: Consul, client: str) -> int:
     return consul.kubectl("logs", client).count("Waiting for a server at https://consul-ui.")
 
 
-@pytest.mark.soak
 def test_clients_scale_up_and_down(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     servers = consul.uids("server")
     for clients in (4, 3):
@@ -55,7 +52,6 @@ def test_clients_scale_up_and_down(stack: Stack, settings: dict[str, Any], consu
     assert consul.uids("server") == servers
 
 
-@pytest.mark.soak
 def test_clients_wait_for_the_servers(cluster: LocalKubernetes, consul: Consul) -> None:
     running, deleted, killed = sorted(client_names(3))
     before = consul.restarts("client")
@@ -75,7 +71,6 @@ def test_clients_wait_for_the_servers(cluster: LocalKubernetes, consul: Consul) 
     assert consul.restarts("client") == {running: before[running], deleted: 0, killed: before[killed] + 1}
 
 
-@pytest.mark.soak
 def test_a_client_that_hangs_is_restarted(cluster: LocalKubernetes, consul: Consul) -> None:
     client = max(client_names(3))
     before = consul.restarts()[client]
@@ -90,7 +85,6 @@ def test_a_client_that_hangs_is_restarted(cluster: LocalKubernetes, consul: Cons
     consul.wait_healthy()
 
 
-@pytest.mark.soak
 def test_a_client_that_was_found_dead_joins_at_the_same_address(cluster: LocalKubernetes, consul: Consul) -> None:
     client = max(client_names(3))
     before = consul.member(client)
@@ -107,7 +101,6 @@ def test_consul_says_what_start_sh_looks_for() -> None:
     assert b"Serf can't Join after Leave or Shutdown" in Path(toolchain.binary("consul")).read_bytes()
 
 
-@pytest.mark.soak
 def test_several_clients_restart_at_once(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     servers, clients = consul.uids("server"), consul.uids("client")
     # 67 % of three clients are two: Kubernetes rounds down.

@@ -5,8 +5,6 @@ import re
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.applications import application, workload
 from tests.support.consul import Consul
 from tests.support.operations import consul_cluster
@@ -40,7 +38,6 @@ def update(stack: Stack, settings: dict[str, Any]) -> None:
     stack.up()
 
 
-@pytest.mark.soak
 def test_entries_are_written_and_removed(consul: Consul, stack: Stack, settings: dict[str, Any]) -> None:
     agents = consul.uids()
     update(stack, settings | RULES)
@@ -51,7 +48,6 @@ def test_entries_are_written_and_removed(consul: Consul, stack: Stack, settings:
     assert consul.uids() == agents, "an agent was restarted"
 
 
-@pytest.mark.soak
 def test_the_preview_knows_annotated_workloads(apps: Consul, stack: Stack) -> None:
     nightly = workload("CronJob", application("nightly", port="8080"))
     with running(apps, nightly), stack.configured(stack.settings | {"intentions": {"app": ["nightly", "nighlty"]}}):
@@ -60,7 +56,6 @@ def test_the_preview_knows_annotated_workloads(apps: Consul, stack: Stack) -> No
     assert {*re.findall(r"knows the service (\w+)", printed)} == {"nighlty"}
 
 
-@pytest.mark.soak
 def test_refusals_change_nothing_and_a_restore_brings_entries_back(
     consul: Consul, stack: Stack, settings: dict[str, Any], tmp_path: Path
 ) -> None:

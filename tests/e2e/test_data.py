@@ -43,7 +43,6 @@ def test_each_server_finds_its_own_data_after_all_pods_are_deleted_at_once(consu
     assert bound(consul) == volumes
 
 
-@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_servers_that_stop_at_once_never_leave_one_that_acknowledges_alone(consul: Consul) -> None:
     with consul.cordoned(consul.nodes()):
@@ -92,7 +91,6 @@ def test_a_killed_server_comes_back(cluster: LocalKubernetes, consul: Consul, wh
     assert consul.consul("kv", "get", "while/dead", pod=victim) == f"{victim}\n"
 
 
-@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_a_server_whose_disk_is_lost_gets_everything_from_the_leader(cluster: LocalKubernetes, consul: Consul) -> None:
     before = node_ids(consul)["consul-2"]
@@ -106,7 +104,6 @@ def test_a_server_whose_disk_is_lost_gets_everything_from_the_leader(cluster: Lo
     assert consul.consul("kv", "get", "-stale", "kept/0", pod="consul-2") == "value 0\n"
 
 
-@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_the_data_of_a_deleted_stateful_set_comes_back(stack: Stack, consul: Consul) -> None:
     consul.kubectl("delete", "statefulset", "consul")
@@ -117,7 +114,6 @@ def test_the_data_of_a_deleted_stateful_set_comes_back(stack: Stack, consul: Con
     stack.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
 @pytest.mark.usefixtures("kept")
 def test_the_data_of_deleted_claims_comes_back(stack: Stack, consul: Consul) -> None:
     claims = [f"data-{server}" for server in server_names(3)]
@@ -139,7 +135,6 @@ def test_the_data_of_deleted_claims_comes_back(stack: Stack, consul: Consul) -> 
     stack.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
 def test_a_server_without_data_votes_for_none_that_lacks_writes(cluster: LocalKubernetes, consul: Consul) -> None:
     consul.lead("consul-0")
     with ExitStack() as away:

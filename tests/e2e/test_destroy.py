@@ -11,8 +11,6 @@ from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-pytestmark = pytest.mark.soak
-
 SECOND = E2E_DEVELOPMENT | {"namespace": "second", "ingressHost": "second.localhost"}
 
 

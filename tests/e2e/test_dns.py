@@ -14,9 +14,6 @@ from tests.support.stack import PROJECT_DIR, Stack
 from tools.devcluster.loaded_images import COREDNS
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# CoreDNS needs up to two minutes for each change.
-pytestmark = pytest.mark.soak
-
 NAME = "consul.service.consul"
 SETTINGS: dict[str, Any] = {
     "environment": "development",

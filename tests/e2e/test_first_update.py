@@ -93,7 +93,6 @@ def first(request: pytest.FixtureRequest, cluster: LocalKubernetes, tmp_path: Pa
         consul.kubectl("delete", "persistentvolume", *left)
 
 
-@pytest.mark.soak
 def test_settings_of_a_first_update_can_be_corrected(cluster: LocalKubernetes, first: Stack) -> None:
     stack, right = first, first.settings
     for attempt, (wrong, seen) in enumerate(ATTEMPTS[right["environment"]], 1):

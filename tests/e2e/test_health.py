@@ -3,8 +3,6 @@
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul, wait_for
 from tests.support.stack import Stack
 from tests.support.strangers import forget, member
@@ -27,7 +25,6 @@ def test_a_check_runs_again_if_its_container_is_killed(cluster: LocalKubernetes,
     assert sorted(pod["status"]["phase"] for pod in pods) == ["Failed", "Succeeded"]
 
 
-@pytest.mark.soak
 def test_up_fails_and_names_the_problem_until_it_is_repaired(
     stack: Stack, settings: dict[str, Any], consul: Consul
 ) -> None:

@@ -15,9 +15,6 @@ from tests.support.settings import E2E_PRODUCTION
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# Beside other tests, the machine would be too busy for elections to be quick.
-pytestmark = pytest.mark.soak
-
 NAMESPACE = "rotating"
 
 

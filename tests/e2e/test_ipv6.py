@@ -29,8 +29,6 @@ from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.devcluster.plan import IPV6
 
-pytestmark = pytest.mark.soak
-
 CLUSTER_DOMAIN = "k8s.example"
 SETTINGS: dict[str, Any] = E2E_DEVELOPMENT | {
     "clusterDomain": CLUSTER_DOMAIN,

@@ -103,7 +103,6 @@ def test_only_the_listed_account_can_log_in(shops: tuple[Consul, Consul], stack:
     assert login_tokens(consul) == []
 
 
-@pytest.mark.soak
 def test_a_removed_entry_revokes_the_tokens(shops: tuple[Consul, Consul], stack: Stack, consul: Consul) -> None:
     shop, _ = shops
     with running(shop, account("web"), caller("web", "web", stack.outputs())):

@@ -11,29 +11,30 @@ from typing import Any
 import pytest
 from playwright.sync_api import expect
 
-from consul_cluster import mesh_sidecar, registration_sidecar
+from consul_cluster import mesh_sidecar
 from consul_cluster.applications.admission import pod_additions
-from tests.support.applications import WEB_SERVER, account, admitted, application, instances, tried, workload
+from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import (
+    CURL,
+    call,
     caller_and_stores,
     entries_of,
     healthy_proxies,
     no_call_fails,
+    one_of,
     prepare,
     refusals,
     roll_out,
+    running_examples,
     with_mesh,
 )
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.stack import Stack
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
-
-EXAMPLES = PROJECT_DIR / "examples" / "mesh"
-CURL = ("curl", "--silent", "--show-error", "--max-time", "3")
 
 
 @pytest.fixture(scope="module")
@@ -46,53 +47,11 @@ def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
         with_mesh(before, *entries, **intentions) | {"meshAccessLogs": True, "monitoringNamespace": "watching"}
     )
     stack.up()
-    namespace.kubectl("apply", "--filename", str(EXAMPLES))
-    with running(namespace, pod("outsider", IDLE)):
-        namespace.kubectl("rollout", "status", "deployments")
+    with running_examples(namespace):
         yield namespace
-    namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
     stack.configure(before)
     assert "meshNamespaces loses mesh: the ports" in stack.up()
     assert namespace.objects("networkpolicies") == []
-
-
-def one_of(mesh: Consul, name: str) -> dict[str, Any]:
-    return mesh.objects("pods", f"--selector=app={name}")[0]
-
-
-def call(mesh: Consul, caller: str, url: str) -> str:
-    return mesh.run(caller, *CURL, url, check=False)
-
-
-def test_a_call_comes_in_by_a_service_and_reaches_each_db(mesh: Consul, consul: Consul) -> None:
-    answers = mesh.run("outsider", *CURL, "edge/[1-20]").split()
-    assert (len(answers), sorted({*answers})) == (20, healthy_proxies(consul, "db"))
-    wait_for("access log", lambda: '"bytes_sent"' in mesh.kubectl("logs", "deployment/web", "--container=consul-envoy"))
-
-
-def test_there_is_no_way_around_envoy(mesh: Consul) -> None:
-    db = one_of(mesh, "db")["status"]["podIP"]
-    for caller, port in (("outsider", 5432), ("deployment/web", 5432), ("outsider", 20001)):
-        assert "(28)" in call(mesh, caller, f"{db}:{port}"), f"{caller} reaches the port {port}"
-    assert re.search(r"\((52|56)\)", call(mesh, "outsider", f"{db}:20000"))
-    assert re.search(
-        r"certificate required|\((55|56)\)", mesh.run("outsider", *CURL, "-k", f"https://{db}:20000", check=False)
-    )
-
-
-def test_a_job_calls_from_its_start_and_ends_and_another_service_is_denied(mesh: Consul, consul: Consul) -> None:
-    def job(name: str) -> dict[str, Any]:
-        made = application(name, [*CURL, "127.0.0.1:5432"], mesh="db:5432")
-        made["spec"]["initContainers"] = [made["spec"]["containers"][0] | {"name": "first"}]
-        made = workload("Job", made)
-        return made | {"spec": made["spec"] | {"backoffLimit": 0}}
-
-    with running(mesh, account("batch"), account("stranger"), job("batch"), job("stranger")):
-        mesh.kubectl("wait", "job/batch", "--for=condition=Complete", "--timeout=100s")
-        mesh.kubectl("wait", "job/stranger", "--for=condition=Failed", "--timeout=100s")
-        assert mesh.kubectl("logs", "job/batch", "--container=first").startswith("db-")
-        assert re.search(r"\((52|56)\)", mesh.kubectl("logs", "job/stranger", "--container=first"))
-    assert "batch" not in consul.consul("catalog", "services")
 
 
 def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> None:
@@ -113,7 +72,6 @@ def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> 
         assert {*refusals(mesh, "reader").values()} == {*refusals(mesh, "api-1").values()} == {0}
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("protocol", ["http", "http2", "grpc"])
 def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, consul: Consul, protocol: str) -> None:
     def write(**more: object) -> None:
@@ -129,7 +87,6 @@ def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, cons
     consul.consul("config", "delete", "-kind=service-defaults", "-name=odd")
 
 
-@pytest.mark.soak
 def test_a_rollout_and_a_restart_of_the_clients_drop_no_call(mesh: Consul, consul: Consul) -> None:
     with caller_and_stores(mesh, replicas=1), no_call_fails(mesh):
         assert instances(consul, "caller-sidecar-proxy") == []
@@ -147,7 +104,6 @@ def test_upstreams_work_until_the_application_has_ended(mesh: Consul) -> None:
         assert log.result().startswith("db-")
 
 
-@pytest.mark.soak
 def test_an_open_connection_outlasts_new_certificates(mesh: Consul, consul: Consul) -> None:
     echo = application("echo", ["sh", "-c", "trap exit TERM; nc -ll -p 8080 -e cat & wait"], port="8080", mesh="true")
     holding = "(while echo ping; do sleep 0.2; done | nc 127.0.0.1 5432) >/tmp/answers 2>&1 &"
@@ -211,56 +167,6 @@ def test_the_ui_shows_the_topology(mesh: Consul, cluster: LocalKubernetes, stack
         expect(ui.locator("#downstream-container")).to_contain_text("edge")
 
 
-@pytest.mark.parametrize(
-    ("key", "value"),
-    [
-        *(
-            ("mesh", value)
-            for value in ("db", "yes", "db=5432", "DB:5432", "db:80", "db:8080", "db:20000", "[db:5432]")
-        ),
-        *(("mesh", value) for value in ("", "db:5432 cache:6379", "db:5432,db:5433", "db:5432,cache:5432")),
-        *(("mesh", value) for value in ("consul:8500", "db-sidecar-proxy:5432")),
-        *(("port", value) for value in ("20000", "a=80,b=81")),
-        *(("check", value) for value in ("tcp:20000", ":20001/health", "http:5432/a:1")),
-    ],
-)
-def test_a_bad_value_is_refused_with_its_name(mesh: Consul, key: str, value: str) -> None:
-    said = tried(mesh, workload("Deployment", application("db", **{"port": "8080", "mesh": "db:5432", key: value})))
-    assert f"annotation consul-cluster/{key} = {json.dumps(value)} cannot be used; allowed: " in said
-
-
-def test_what_would_only_seem_to_be_in_the_mesh_is_refused(mesh: Consul, apps: Consul) -> None:
-    assert "add it to the setting meshNamespaces" in tried(apps, application("app", mesh="true"))
-    hosted = application("db", mesh="true")
-    hosted["spec"]["hostNetwork"] = True
-    assert "hostNetwork = true cannot be used" in tried(mesh, workload("Deployment", hosted))
-    plain, own = (
-        application("db", mesh="true"),
-        registration_sidecar(namespace=E2E_NAMESPACE, image=toolchain.CONSUL_IMAGE),
-    )
-    plain["spec"] |= pod_additions(own)
-    assert "has no Envoy" in tried(mesh, plain)
-    misplaced = workload("Deployment", application("db", port="80"))
-    misplaced["metadata"]["annotations"] = {"consul-cluster/mesh": "true"}
-    assert "no pod is in the mesh" in tried(mesh, misplaced)
-
-
-def test_the_policy_adds_each_container_once(mesh: Consul) -> None:
-    def added(spec: dict[str, Any] | None = None, **annotations: str) -> list[str]:
-        made = application("db", **annotations)
-        made["spec"] |= spec or {}
-        return [each["name"].split("-")[1] for each in admitted(mesh, made).get("initContainers", [])]
-
-    most = "\n".join(f"{'s' * 60}{number}:{30000 + number}" for number in range(50))
-    for value in (" True\n", "db : 5432, cache:6379,", "a:5432,\nb:5433, c:5434\n", most):
-        assert added(port="80", check=":81/a:5432", mesh=value) == ["register", "envoy"]
-    assert added({"resources": {"limits": {"cpu": "100m", "memory": "32Mi"}}}, mesh="true") == ["register", "envoy"]
-    assert (added(port="80", mesh="False"), added(mesh="false")) == (["register"], [])
-    # A check that costs too much would be ignored.
-    assert "cannot be used" in tried(mesh, application("db", mesh=most.replace("30049", "30048")))
-
-
-@pytest.mark.soak
 def test_prometheus_finds_each_envoy(mesh: Consul, stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     definitions = ("--filename", str(Path(__file__).with_name("prometheus_operator.yaml")))
     consul.kubectl("apply", *definitions)
@@ -284,7 +190,6 @@ def test_prometheus_finds_each_envoy(mesh: Consul, stack: Stack, settings: dict[
         assert annotations["prometheus.io/port"] == expected
 
 
-@pytest.mark.soak
 def test_the_patch_needs_no_admission_policy(
     mesh: Consul, stack: Stack, settings: dict[str, Any], consul: Consul
 ) -> None:

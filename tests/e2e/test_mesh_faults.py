@@ -30,8 +30,6 @@ from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 
-pytestmark = pytest.mark.soak
-
 NAMESPACE = "mesh-faults"
 
 # Prints the status of each call.

@@ -6,8 +6,6 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul
 from tests.support.old_clusters import chart, walkthrough
 from tests.support.operations import consul_cluster
@@ -36,7 +34,6 @@ def change_catalog(consul: Consul, pod: str, action: str, node: dict[str, Any]) 
     consul.run(pod, "sh", "-c", call, "sh", action, json.dumps({"Address": "192.0.2.1"} | node), stdin=consul.token)
 
 
-@pytest.mark.soak
 def test_the_data_of_the_walkthrough_moves(stack: Stack, consul: Consul, tmp_path: Path) -> None:
     restore, save = ("restore", stack.name, tmp_path / "old.snap"), "exec consul-0 -- sh -c"
     with walkthrough(stack.kubeconfig) as old:
@@ -61,7 +58,6 @@ def test_the_data_of_the_walkthrough_moves(stack: Stack, consul: Consul, tmp_pat
     consul.consul("services", "deregister", "-id=api", pod="consul-client-0")
 
 
-@pytest.mark.soak
 def test_the_data_of_the_chart_moves_without_its_own(stack: Stack, consul: Consul, tmp_path: Path) -> None:
     with chart(stack.kubeconfig) as old:
         for node in NODES:

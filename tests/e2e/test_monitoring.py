@@ -22,8 +22,6 @@ from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
-pytestmark = pytest.mark.soak
-
 PROMETHEUS = "prometheus"
 MONITORING = {"monitoring": "operator", "monitoringNamespace": PROMETHEUS}
 AGENTS = {f"{role}-{ordinal}" for role in ("consul", "consul-client") for ordinal in range(3)}

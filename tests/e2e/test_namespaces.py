@@ -24,7 +24,6 @@ def stacks(cluster: LocalKubernetes, tmp_path: Path) -> Iterator[tuple[Stack, St
     Consul(cluster.kubeconfig, NAMESPACE).kubectl("delete", "namespace", NAMESPACE, "--ignore-not-found")
 
 
-@pytest.mark.soak
 def test_a_namespace_of_others_is_refused(stacks: tuple[Stack, Stack], cluster: LocalKubernetes) -> None:
     first, second = stacks
     assert "shared exists, and belongs to consul of the stack organization/consul-cluster/first" in refusal(second)
@@ -40,7 +39,6 @@ def test_a_namespace_of_others_is_refused(stacks: tuple[Stack, Stack], cluster: 
     assert "shared exists, and was created by kubectl-create, not by this stack" in refusal(second)
 
 
-@pytest.mark.soak
 def test_another_kubernetes_cluster_is_refused(stacks: tuple[Stack, Stack], cluster: LocalKubernetes) -> None:
     stack, _ = stacks
     stack.mark_healthy()

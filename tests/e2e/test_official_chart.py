@@ -20,8 +20,6 @@ from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import PROJECT_DIR, Stack
 
-pytestmark = pytest.mark.soak
-
 NAMESPACE = "consul-gateways"
 VALUES = chart_values(E2E_NAMESPACE)
 SERVERS, PREFIX = VALUES["externalServers"], VALUES["global"]["name"]

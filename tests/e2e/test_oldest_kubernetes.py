@@ -12,8 +12,6 @@ from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.toolchain.parts import OLDEST_KUBERNETES_VERSION
 
-pytestmark = pytest.mark.soak
-
 
 @pytest.fixture(scope="module")
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernetes]:

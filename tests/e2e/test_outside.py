@@ -43,7 +43,6 @@ def small(cluster: LocalKubernetes, outside: Outside, tmp_path: Any) -> Iterator
         stack.pulumi("destroy", "--yes", "--skip-preview")
 
 
-@pytest.mark.soak
 def test_an_agent_outside_kubernetes_registers_a_service(
     cluster: LocalKubernetes, small: Stack, outside: Outside
 ) -> None:
@@ -60,7 +59,6 @@ def test_an_agent_outside_kubernetes_registers_a_service(
         small.pulumi("preview", "--expect-no-changes")
 
 
-@pytest.mark.soak
 def test_servers_move_to_other_addresses_and_back(
     cluster: LocalKubernetes, stack: Stack, consul: Consul, outside: Outside
 ) -> None:

@@ -46,13 +46,11 @@ def another(cluster: LocalKubernetes, virtualenv: Path, tmp_path_factory: pytest
     stack.pulumi("destroy", "--yes", "--skip-preview")
 
 
-@pytest.mark.soak
 def test_the_cluster_is_healthy(another: Stack) -> None:
     consul = Consul(another.kubeconfig, NAMESPACE, another.outputs()["managementToken"])
     consul.wait_healthy(servers=1, clients=1)
 
 
-@pytest.mark.soak
 def test_the_installed_command_finds_the_cluster(another: Stack, virtualenv: Path) -> None:
     command = [virtualenv / "bin" / "consul-cluster", "status", another.name]
     result = subprocess.run(

@@ -53,7 +53,6 @@ def test_a_query_answers_from_the_peer_while_no_instance_here_is_healthy(pair: P
         assert resolved(pair.west, "web.query.consul") == [ADDRESSES[home]]
 
 
-@pytest.mark.soak
 def test_only_the_peers_servers_reach_the_port(pair: Pair) -> None:
     def answer(caller: str, port: int) -> str:
         url = f"https://{pair.east.consul.address('consul-0')}:{port}"
@@ -64,7 +63,6 @@ def test_only_the_peers_servers_reach_the_port(pair: Pair) -> None:
         assert "timed out" in answer(caller, port)
 
 
-@pytest.mark.soak
 def test_the_handshake_repeats_in_any_order_and_shows_no_secret(pair: Pair, tmp_path) -> None:
     stack, calls = pair.east.stack, tmp_path / "calls"
     (before,) = pair.east.api("peerings")
@@ -77,7 +75,6 @@ def test_the_handshake_repeats_in_any_order_and_shows_no_secret(pair: Pair, tmp_
     assert "eyJDQSI6" not in printed + calls.read_text()
 
 
-@pytest.mark.soak
 def test_a_peering_that_one_side_has_deleted_is_mended(pair: Pair) -> None:
     for site, other in (pair, pair[::-1]):
         site.api(f"peering/{site.peer}", "DELETE")
@@ -86,7 +83,6 @@ def test_a_peering_that_one_side_has_deleted_is_mended(pair: Pair) -> None:
         wait_for("instances", lambda: all(each.imported("web") for each in pair))
 
 
-@pytest.mark.soak
 def test_a_restore_brings_back_the_exports_and_queries_that_its_snapshot_lacks(pair: Pair, tmp_path) -> None:
     west, file = pair.west, tmp_path / "bare.snap"
     for path in ("config/exported-services/default", f"query/{west.api('query')[0]['ID']}"):
@@ -117,7 +113,6 @@ def a_hung_gateway_gets_no_calls_and_restarts(pair: Pair) -> None:
     east.consul.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
 
 
-@pytest.mark.soak
 def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
     def answers() -> list[str]:
         call = ("curl", "--silent", "--max-time", "5")
@@ -155,7 +150,6 @@ def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
         assert "no gateway is healthy" in pair.peer()
 
 
-@pytest.mark.soak
 def test_a_removed_peer_is_ended_and_a_lost_one_can_be(pair: Pair) -> None:
     east, west = pair
     pair.peer()

@@ -9,15 +9,13 @@ import pytest
 
 from tests.support.consul import wait_for
 from tests.support.local_kubernetes import local_kubernetes
-from tests.support.mesh import STORES, no_call_fails, prepare, running_caller, running_stores
+from tests.support.mesh import no_call_fails, prepare, running_caller, running_stores, wait_for_answers
 from tests.support.operations import consul_cluster, rotate
 from tests.support.outside import load_balancer
 from tests.support.peers import Pair, Site, add_meshes, blocked, clocks, route, servers_blocked, sites, ticking
 from tools import toolchain
 from tools.devcluster import faults
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
-
-pytestmark = pytest.mark.soak
 
 # Only east withdraws the instances of a silent peer: west's calls must go on.
 SILENCE_SECONDS = 10
@@ -70,12 +68,6 @@ def healthy(pair: Pair) -> None:
     for site in pair:
         settings = site.stack.settings
         site.consul.wait_healthy(int(settings["serverReplicas"]), int(settings["clientReplicas"]), 180)
-
-
-def wait_for_calls(pair: Pair) -> None:
-    for port in STORES:
-        call = ("curl", "--silent", "--fail", "--max-time", "3", f"127.0.0.1:{port}/health")
-        wait_for("answer of east", lambda call=call: pair.west.apps.run("caller", *call), 120)
 
 
 def killed(*hit: Site) -> None:
@@ -139,14 +131,14 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
 @pytest.mark.parametrize("fault", FAULTS)
 def test_the_peering_comes_back_by_itself(fault: str, pair: Pair) -> None:
     cause, seconds = FAULTS[fault]
-    wait_for_calls(pair)
+    wait_for_answers(pair.west.apps)
     # A restore restarts all clients at once, and with them go the registrations of the stores.
     calls = nullcontext() if fault == "restore of the acceptor" else no_call_fails(pair.west.apps)
     with calls, ticking(pair) as lags:
         cause(pair)
         time.sleep(3)
         healthy(pair)
-    wait_for_calls(pair)
+    wait_for_answers(pair.west.apps)
     assert max(max(lag.gap, lag.stale) for lag in lags.values()) <= seconds
     # Only a restore brings back an instance that is older than the last news.
     if not fault.startswith("restore"):
@@ -177,7 +169,7 @@ def test_the_command_mends_a_restore_from_before_the_peering(pair: Pair, name: s
         started = time.monotonic()
         pair.peer()
         print(f"The command took {time.monotonic() - started:.0f} s")
-    wait_for_calls(pair)
+    wait_for_answers(pair.west.apps)
 
 
 def test_the_command_mends_an_older_secret(pair: Pair) -> None:

@@ -15,8 +15,6 @@ from tests.support.settings import ADDITIONS
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-pytestmark = pytest.mark.soak
-
 NAMESPACE = "platform"
 
 

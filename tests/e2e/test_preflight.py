@@ -5,8 +5,6 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.local_kubernetes import check_way_back
 from tests.support.operations import consul_cluster
@@ -31,7 +29,6 @@ def zombies(consul: Consul) -> list[int]:
     return [int(consul.run(client, "sh", "-c", count)) for client in ("consul-client-1", "consul-client-2")]
 
 
-@pytest.mark.soak
 def test_a_server_that_is_away_keeps_its_vote(stack: Stack, consul: Consul) -> None:
     with consul.without("consul-0"):
         wait_for("a dead server", lambda: consul.member("consul-0", pod="consul-1").status == "failed")
@@ -78,7 +75,6 @@ def test_a_deleted_service_of_a_server_gets_its_address_back(stack: Stack, consu
     consul.wait_healthy()
 
 
-@pytest.mark.soak
 def test_an_update_does_not_interfere_with_a_rollout_of_others(stack: Stack, consul: Consul) -> None:
     consul.kubectl("rollout", "restart", "statefulset", "consul")
     assert "wait for its end" in stack.refused()
@@ -90,7 +86,6 @@ def test_an_update_does_not_interfere_with_a_rollout_of_others(stack: Stack, con
     consul.wait_healthy()
 
 
-@pytest.mark.soak
 def test_a_degraded_cluster_shrinks_only_if_allowed(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
     stack.configure(settings | {"serverReplicas": 5})
     stack.up()
@@ -133,7 +128,6 @@ def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) 
     consul.consul("kv", "delete", "-recurse", "while/")
 
 
-@pytest.mark.soak
 def test_up_restores_the_servers_that_somebody_removed(stack: Stack, consul: Consul) -> None:
     consul.kubectl("scale", "statefulset", "consul", "--replicas=2")
     wait_for("end of consul-2", lambda: "consul-2" not in consul.uids())
@@ -142,12 +136,10 @@ def test_up_restores_the_servers_that_somebody_removed(stack: Stack, consul: Con
     stack.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
 def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul: Consul) -> None:
     check_way_back(stack, consul)
 
 
-@pytest.mark.soak
 def test_status_says_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
 

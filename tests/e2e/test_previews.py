@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from tests.support.secrets import secrets, shows
 from tests.support.stack import Stack
 
 
@@ -48,7 +49,6 @@ def servers_in_state(
         stack.pulumi("stack", "import", "--file", str(original))
 
 
-@pytest.mark.soak
 def test_after_an_interrupted_update_the_running_servers_are_counted(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -65,7 +65,6 @@ def test_after_an_interrupted_update_the_running_servers_are_counted(
             stack.preview("--refresh=false")
 
 
-@pytest.mark.soak
 def test_servers_that_differ_from_the_state_need_another_check(
     stack: Stack, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -78,3 +77,17 @@ def test_servers_that_differ_from_the_state_need_another_check(
         _, _, command = printed.partition("run the check again: pulumi up --replace '")
         assert command.partition("'")[0].endswith("Job::consul-preflight")
         stack.preview("--refresh=false", "--replace", command.partition("'")[0])
+
+
+def test_no_secret_is_in_the_state_or_a_preview(stack: Stack) -> None:
+    values = secrets(stack.deployment())
+    assert values["gossip key"] == stack.outputs()["gossipKey"]
+    with stack.configured(stack.settings | {"logLevel": "warn"}):
+        places = {
+            "state": stack.state.read_text(),
+            "preview": stack.preview("--diff"),
+            "preview as JSON": stack.preview("--json"),
+            "outputs": stack.pulumi("stack", "output", "--json").stdout,
+        }
+    found = [(name, place) for name, value in values.items() for place, text in places.items() if shows(text, value)]
+    assert found == []

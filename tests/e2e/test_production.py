@@ -34,7 +34,6 @@ def test_protected_resources_cannot_be_replaced(production: Stack) -> None:
     assert "marked for protection" in printed
 
 
-@pytest.mark.soak
 def test_destroying_production_keeps_the_data_and_a_new_cluster_starts_empty(production: Stack) -> None:
     before = Consul(production.kubeconfig, "production", production.outputs()["managementToken"])
     before.consul("kv", "put", "kept", "x")
@@ -64,7 +63,6 @@ def moved(production: Stack) -> Consul:
     return Consul(production.kubeconfig, "production", production.outputs()["managementToken"])
 
 
-@pytest.mark.soak
 def test_a_snapshot_moves_all_data_to_another_cluster(
     consul: Consul, stack: Stack, production: Stack, moved: Consul, tmp_path: Path
 ) -> None:

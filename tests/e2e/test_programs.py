@@ -21,8 +21,6 @@ from tests.support.stack import Stack
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-pytestmark = pytest.mark.soak
-
 # What the programs that end by themselves print if the lock is taken, and if they succeed.
 UPDATES = {
     "terraform": ("Error acquiring the state lock", "Apply complete!"),

@@ -4,13 +4,9 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.stack import Stack
-
-pytestmark = pytest.mark.soak
 
 
 def lose(consul: Consul, servers: Sequence[str]) -> None:

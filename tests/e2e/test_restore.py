@@ -147,7 +147,6 @@ def own_tokens(consul: Consul) -> dict[str, str]:
     }
 
 
-@pytest.mark.soak
 def test_a_restore_creates_tokens_without_a_job_and_as_the_platform_demands(
     consul: Consul, stack: Stack, tmp_path: Path
 ) -> None:
@@ -173,7 +172,6 @@ def test_a_refused_pod_is_reported_before_anything_changes(consul: Consul, stack
     assert entries(consul, "restored/") == {"restored/b": "new", "restored/c": "new"}
 
 
-@pytest.mark.soak
 def test_an_interrupted_restore_can_be_run_again(consul: Consul, stack: Stack, file: Path) -> None:
     for step in STEPS:
         with killed(stack, "restore", stack.name, file, "--yes"):

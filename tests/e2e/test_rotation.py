@@ -15,8 +15,6 @@ from http.client import HTTPSConnection
 from threading import Event, Thread
 from typing import Any
 
-import pytest
-
 from tests.support.applications import unharmed
 from tests.support.certificates import issuers, served
 from tests.support.consul import Consul, client_names, server_names, wait_for
@@ -63,9 +61,8 @@ def calling(port: int, trust: ssl.SSLContext) -> Generator[list[str]]:
         thread.join()
 
 
-@pytest.mark.soak
 def test_one_command_rotates_to_the_users_own_ca(
-    cluster: LocalKubernetes, stack: Stack, consul: Consul, apps: Consul
+    cluster: LocalKubernetes, stack: Stack, consul: Consul, apps: Consul, check_gap
 ) -> None:
     own = own_ca("Example Intermediate")
     stack.set_own_ca(2, own.chain, own.key)
@@ -93,7 +90,7 @@ def test_one_command_rotates_to_the_users_own_ca(
     assert "All 6 agents trust CA 2 alone and have its certificates; the old CA verifies none of them" in printed
     judge(load.history)
     # Four updates, each with a start of Pulumi on the same machine, and a restart of each client.
-    assert load.longest_gap() <= allowed_gap(1)
+    check_gap(load.longest_gap(), allowed_gap(1))
     assert failed == []
     new = stack.outputs()["caCertificate"]
     assert new == own.chain
@@ -134,7 +131,7 @@ def test_one_command_rotates_to_the_users_own_ca(
     assert "No key exists" in consul.consul("kv", "get", "former", check=False)
 
 
-def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul, apps: Consul) -> None:
+def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul, apps: Consul, check_gap) -> None:
     before, agents, restarts = served(consul), consul.uids(), consul.restarts()
     with unharmed(consul, apps), writes(stack, consul), Load(consul, stack.outputs()["caCertificate"]) as load:
         printed = consul_cluster(stack, *rotate(stack, "certificates"))
@@ -144,13 +141,12 @@ def test_one_command_rotates_the_certificates(stack: Stack, consul: Consul, apps
     assert [at for at, item in after.items() if item.public_key() == before[at].public_key()] == []
     assert (consul.uids(), consul.restarts()) == (agents, restarts)
     judge(load.history)
-    assert load.longest_gap() <= allowed_gap(0.5)
+    check_gap(load.longest_gap(), allowed_gap(0.5))
     stack.configure(stack.settings | {"certificateKeys": [2]})
     stack.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
-def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul, apps: Consul) -> None:
+def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul, apps: Consul, check_gap) -> None:
     old, ca = stack.outputs()["gossipKey"], stack.outputs()["caCertificate"]
     agents, restarts = consul.uids(), consul.restarts()
     with unharmed(consul, apps), writes(stack, consul), Load(consul, ca) as load:
@@ -161,7 +157,7 @@ def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul, apps: 
     assert consul.gossip_keys() == {new: "[6/6]"}
     assert (consul.uids(), consul.restarts()) == (agents, restarts)
     judge(load.history)
-    assert load.longest_gap() <= allowed_gap(0.5)
+    check_gap(load.longest_gap(), allowed_gap(0.5))
     assert "All 6 members accept and use the gossip key 2 alone" in printed
     assert not [key for key in (old, new) if key in printed]
     with member(consul, "outdated", old, ca):
@@ -178,8 +174,7 @@ def test_one_command_rotates_the_gossip_key(stack: Stack, consul: Consul, apps: 
     consul.wait_healthy()
 
 
-@pytest.mark.soak
-def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul, apps: Consul) -> None:
+def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul, apps: Consul, check_gap) -> None:
     settings, before = stack.settings, stack.outputs()
     old = tokens_of(consul, before)
     agents, restarts = consul.uids(), consul.restarts()
@@ -214,7 +209,7 @@ def test_one_command_rotates_the_tokens(stack: Stack, consul: Consul, apps: Cons
     assert not SERVERS & {name for name, uid in after.items() if uid == agents[name]}
     assert {name: consul.restarts()[name] for name in CLIENTS} == {name: restarts[name] for name in CLIENTS}
     judge(load.history)
-    assert load.longest_gap() <= allowed_gap(1)
+    check_gap(load.longest_gap(), allowed_gap(1))
     assert stack.outputs() == between
     stack.configure(settings | {key: [2] for key in rotated})
     stack.preview("--expect-no-changes")

@@ -12,8 +12,6 @@ from tests.support.stack import PROJECT_DIR, Stack
 from tools.devcluster.addons import STORAGE_CLASS
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-pytestmark = pytest.mark.soak
-
 NAMESPACE = "consul"
 VALUE = "kept\n"
 

@@ -133,7 +133,6 @@ def stored(cluster: LocalKubernetes, script: str) -> str:
     return cluster.kubectl.run("exec", f"--namespace={S3}", S3, "--container=shell", "--", "sh", "-c", script)
 
 
-@pytest.mark.soak
 def test_a_scheduled_snapshot_can_be_restored(
     scheduled: Stack, cluster: LocalKubernetes, backed_up: Consul, tmp_path: Path
 ) -> None:
@@ -156,7 +155,6 @@ def test_a_scheduled_snapshot_can_be_restored(
     assert backed_up.consul("kv", "get", "kept/2") == f"{VALUE}\n"
 
 
-@pytest.mark.soak
 def test_another_password_and_damaged_snapshots(scheduled: Stack, cluster: LocalKubernetes, backed_up: Consul) -> None:
     scheduled.configure(scheduled.settings | {"snapshotKey": 2})
     scheduled.up()

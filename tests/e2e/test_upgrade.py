@@ -1,6 +1,5 @@
 """A cluster of an earlier version becomes one of this version by one `pulumi up`."""
 
-import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -9,6 +8,7 @@ import pytest
 from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
+from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import PROJECT_DIR, Stack
 from tests.support.writes import writes
@@ -27,7 +27,7 @@ NOT_INSTALLABLE = "5e120b35cac1b7c69c135b68430a2409e4bf716f"
 
 FEW: dict[str, Any] = {
     "namespace": "upgrade",
-    # The local Kubernetes does not have the default image of the earlier version. test_changes upgrades Consul.
+    # The local Kubernetes does not have the default image of the earlier version. test_versions upgrades Consul.
     "image": toolchain.CONSUL_IMAGE,
     "clientReplicas": 1,
     "clientNamespaces": [],
@@ -42,20 +42,11 @@ DEVELOPMENT: dict[str, Any] = (
 )
 
 
-def extracted(commit: str, folder: Path) -> Path:
-    """Extract a version from the repository's history, and return its folder."""
-    archive = subprocess.run(["git", "archive", commit], cwd=PROJECT_DIR, capture_output=True, check=True).stdout
-    folder.mkdir()
-    subprocess.run(["tar", "--extract", f"--directory={folder}"], input=archive, check=True)
-    (folder / ".venv").symlink_to(PROJECT_DIR / ".venv")
-    return folder
-
-
 @pytest.mark.parametrize(
     ("commit", "settings"),
     [
-        pytest.param(POD_ADDRESSES, DEVELOPMENT, id="pod addresses", marks=pytest.mark.soak),
-        pytest.param(IMMUTABLE_CERTIFICATES, PRODUCTION, id="immutable certificates", marks=pytest.mark.soak),
+        pytest.param(POD_ADDRESSES, DEVELOPMENT, id="pod addresses"),
+        pytest.param(IMMUTABLE_CERTIFICATES, PRODUCTION, id="immutable certificates"),
     ],
 )
 def test_one_update_replaces_nothing_and_loses_nothing(
@@ -70,7 +61,7 @@ def test_one_update_replaces_nothing_and_loses_nothing(
         consul.wait_healthy(clients=1)
         assert (consul.member("consul-0").address == consul.address("consul-0")) is (commit == POD_ADDRESSES)
         consul.consul("kv", "put", "before", "upgrade")
-        kept = {item["urn"] for item in stack.deployment()}
+        kept = stack.urns()
         claims = {claim["metadata"]["uid"] for claim in consul.objects("persistentvolumeclaims")}
 
         stack.project = PROJECT_DIR
@@ -84,7 +75,7 @@ def test_one_update_replaces_nothing_and_loses_nothing(
         kept_claims = [claim["metadata"] for claim in consul.objects("persistentvolumeclaims")]
         assert {claim["uid"] for claim in kept_claims} == claims
         assert not [claim for claim in kept_claims if "ownerReferences" in claim]
-        assert kept <= {item["urn"] for item in stack.deployment()}
+        assert kept <= stack.urns()
         stack.preview("--expect-no-changes")
         with stack.configured(settings | {"domain": "other.example"}):
             assert "domain cannot change" in stack.preview(check=False)
@@ -98,20 +89,19 @@ def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalK
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
-        kept = {item["urn"] for item in stack.deployment()}
-        objects = _uids(consul)
+        kept = stack.urns()
+        objects = consul.lasting_objects()
         with writes(stack, consul), consul.watched("server", 3) as missing:
             stack.project = PROJECT_DIR
             stack.up()
         assert max(missing) == 1
-        assert objects <= _uids(consul)
+        assert objects <= consul.lasting_objects()
         address = consul.kubectl("get", "service", "consul-client-0", "--output=jsonpath={.spec.clusterIP}")
         assert consul.member("consul-client-0").address == address
-        assert kept <= {item["urn"] for item in stack.deployment()}
+        assert kept <= stack.urns()
         stack.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
 def test_the_update_that_gives_clients_their_addresses_harms_no_more_than_any_other(
     cluster: LocalKubernetes, tmp_path: Path
 ) -> None:
@@ -139,7 +129,3 @@ def test_the_update_that_gives_clients_their_addresses_harms_no_more_than_any_ot
         assert first.absence <= usual.absence + 4
         assert usual.lost
         assert second.lost == []
-
-
-def _uids(consul: Consul) -> set[str]:
-    return {item["metadata"]["uid"] for item in consul.objects("statefulsets,services,persistentvolumeclaims")}

@@ -11,16 +11,13 @@ from tests.support.broken_image import BROKEN_IMAGE, load_broken_image
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.load import Load, allowed_gap
 from tests.support.operations import consul_cluster
-from tests.support.settings import E2E_DEVELOPMENT, RARE_SNAPSHOTS
+from tests.support.settings import E2E_DEVELOPMENT, SNAPSHOTS_ON_CLAIM, snapshot_claim
 from tests.support.stack import Stack
 from tests.support.writes import writes
 from tools import toolchain
-from tools.devcluster import addons
 from tools.devcluster import loaded_images as images
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.toolchain.parts import CONSUL_VERSION, PREVIOUS_CONSUL_VERSION
-
-pytestmark = pytest.mark.soak
 
 SETTINGS: dict[str, Any] = {
     "environment": "development",
@@ -28,17 +25,6 @@ SETTINGS: dict[str, Any] = {
     "storageNodes": E2E_DEVELOPMENT["storageNodes"],
     "serverReplicas": 5,
     "image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}",
-}
-SNAPSHOTS: dict[str, Any] = RARE_SNAPSHOTS | {"snapshotClaim": "snapshots"}
-CLAIM: dict[str, Any] = {
-    "apiVersion": "v1",
-    "kind": "PersistentVolumeClaim",
-    "metadata": {"name": "snapshots", "namespace": "versions"},
-    "spec": {
-        "accessModes": ["ReadWriteOnce"],
-        "storageClassName": addons.STORAGE_CLASS,
-        "resources": {"requests": {"storage": "1Gi"}},
-    },
 }
 
 
@@ -52,8 +38,8 @@ def old(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> I
     stack = Stack(tmp_path_factory.mktemp("versions"), "versions", kubeconfig=cluster.kubeconfig)
     stack.configure(SETTINGS)
     stack.up()
-    cluster.kubectl.apply([CLAIM])
-    stack.configure(SETTINGS | SNAPSHOTS)
+    cluster.kubectl.apply([snapshot_claim("versions")])
+    stack.configure(SETTINGS | SNAPSHOTS_ON_CLAIM)
     stack.up()
     yield stack
     stack.pulumi("destroy", "--yes", "--skip-preview")
@@ -105,7 +91,9 @@ def test_a_broken_version_stops_at_the_first_of_five_servers(old: Stack, consul:
     old.up()
 
 
-def test_an_upgrade_saves_a_snapshot_before_it_restarts_the_servers(old: Stack, consul: Consul, tmp_path: Path) -> None:
+def test_an_upgrade_saves_a_snapshot_before_it_restarts_the_servers(
+    old: Stack, consul: Consul, tmp_path: Path, check_gap
+) -> None:
     consul.consul("kv", "put", "previous/version", "kept")
     snapshot = tmp_path / "previous.snap"
     consul_cluster(old, "snapshot", old.name, snapshot)
@@ -117,8 +105,7 @@ def test_an_upgrade_saves_a_snapshot_before_it_restarts_the_servers(old: Stack, 
             wait_for("snapshot", lambda: snapshot_jobs(consul) - saved, 180)
             assert versions(consul) == {PREVIOUS_CONSUL_VERSION}
             assert update.wait(timeout=600) == 0
-    print(f"The longest gap: {load.longest_gap():.2f} s")
-    assert load.longest_gap() < allowed_gap(1)
+    check_gap(load.longest_gap(), allowed_gap(1))
     assert versions(consul) == {CONSUL_VERSION}
     assert {peer.name for peer in consul.peers() if peer.voter} == server_names(5)
     assert not set(before.values()) & set(consul.uids("server").values())

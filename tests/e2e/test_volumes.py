@@ -70,7 +70,6 @@ def objects(consul: Consul) -> set[str]:
     return {item["metadata"]["uid"] for item in consul.objects(kinds, "--selector=app.kubernetes.io/component=server")}
 
 
-@pytest.mark.soak
 def test_disks_grow_without_a_restart(growing: Stack, consul: Consul) -> None:
     before = objects(consul)
     with growing.configured(SETTINGS | {"storageSize": "500Mi"}):
@@ -89,7 +88,6 @@ def test_disks_grow_without_a_restart(growing: Stack, consul: Consul) -> None:
     growing.preview("--expect-no-changes")
 
 
-@pytest.mark.soak
 def test_larger_disks_bring_back_a_cluster_whose_disks_are_full(growing: Stack, consul: Consul) -> None:
     for server in server_names(3):
         consul.run(server, "sh", "-c", f"head -c {disk(consul, server)[1] - 5}m /dev/zero > /consul/data/filler")
@@ -110,7 +108,6 @@ def test_larger_disks_bring_back_a_cluster_whose_disks_are_full(growing: Stack, 
     assert {*written} <= {*consul.consul("kv", "get", "-keys").split()}
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize("environment", ["development", "production"])
 def test_a_misspelled_node_is_taken_back(cluster: LocalKubernetes, tmp_path: Path, environment: str) -> None:
     nodes = E2E_PRODUCTION["storageNodes"]

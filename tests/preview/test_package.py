@@ -71,7 +71,7 @@ def metadata_in(wheel: ZipFile) -> str:
         ("wheel", DESCRIPTION),
         ("path", "README.md"),
         ("git", DESCRIPTION),
-        pytest.param("wheel and dependencies", DESCRIPTION, marks=pytest.mark.soak),
+        ("wheel and dependencies", DESCRIPTION),
     ],
 )
 def test_the_resources_are_those_of_this_repository(

@@ -56,10 +56,10 @@ def test_links_have_targets(page: Path) -> None:
 
 @pytest.mark.parametrize("page", PAGES, ids=name_of)
 def test_make_targets_exist(page: Path) -> None:
-    targets = set(re.findall(r"^([a-z]+):", (PROJECT_DIR / "Makefile").read_text(), re.MULTILINE))
+    targets = set(re.findall(r"^([a-z0-9]+):", (PROJECT_DIR / "Makefile").read_text(), re.MULTILINE))
     blocks = "\n".join(re.findall(r"^```sh\n(.*?)^```", page.read_text(), flags=re.DOTALL | re.MULTILINE))
-    used = set(re.findall(r"(?:^|[(`])make (?:-s )?([a-z]+)", blocks, re.MULTILINE))
-    used |= set(re.findall(r"`make (?:-s )?([a-z]+)", page.read_text()))
+    used = set(re.findall(r"(?:^|[(`])make (?:-s )?([a-z0-9]+)", blocks, re.MULTILINE))
+    used |= set(re.findall(r"`make (?:-s )?([a-z0-9]+)", page.read_text()))
     assert used <= targets
 
 

@@ -196,3 +196,14 @@ class _Api:
         if self.connection:
             self.connection.close()
         self.connection = None
+
+
+def sidecar_log(namespace: Consul, name: str) -> str:
+    return namespace.kubectl("logs", name, "--all-containers")
+
+
+def tokens_of(consul: Consul, service: str) -> list[dict[str, Any]]:
+    tokens = json.loads(consul.consul("acl", "token", "list", "-format=json"))
+    return [
+        each for each in tokens if each.get("AuthMethod") and each["ServiceIdentities"] == [{"ServiceName": service}]
+    ]

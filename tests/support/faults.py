@@ -23,6 +23,9 @@ _WRITE_5_MB = """
 # The sessions that depend on the health of a server which is away for more than 30 s.
 _OF_A_DEAD_SERVER = r"consul-\d/(default|ttl)"
 
+# What Raft logs: runFollower and runCandidate in hashicorp/raft's raft.go.
+_LEADER_MISSED, _ELECTED = "heartbeat timeout reached", "election won"
+
 # For a moment after a fault, the cluster still looks healthy.
 SETTLE_SECONDS = 5
 
@@ -67,7 +70,8 @@ class Scene:
 class Fault:
     """A fault. `goal` is the longest gap between two acknowledged writes, in seconds.
 
-    The `short` ones are in `make test`. `absence` is how long the catalog may lack an instance; with `hits_node`,
+    With `hands_over`, the leader must transfer leadership before it stops.
+    `absence` is how long the catalog may lack an instance; with `hits_node`,
     that on the leader's node does not count. `ends` is a pattern for the locks that may be lost, as AGENT/SESSION.
     `single_goal` replaces `goal` for a single run, if only the median of several runs reaches `goal`.
     """
@@ -75,11 +79,26 @@ class Fault:
     name: str
     goal: float
     cause: Callable[[Scene], object]
-    short: bool = False
+    hands_over: bool = False
     hits_node: bool = False
     absence: float = ABSENCE_SECONDS
     ends: str = ""
     single_goal: float = 0
+
+
+@contextmanager
+def handed_over(scene: Scene) -> Generator[None]:
+    """Check that the leader, which the block stops, transfers leadership: its successor does not wait for a timeout."""
+    consul = scene.consul
+    known = {server: len(consul.kubectl("logs", server)) for server in server_names(3) - {scene.leader}}
+
+    def log_of_successor() -> str:
+        logs = (consul.kubectl("logs", server)[length:] for server, length in known.items())
+        return next((log.partition(_ELECTED)[0] for log in logs if _ELECTED in log), "")
+
+    yield
+    log = wait_for("new leader", log_of_successor)
+    assert _LEADER_MISSED not in log, f"{scene.leader} did not hand over:\n{log}"
 
 
 def frozen(scene: Scene) -> None:
@@ -241,18 +260,16 @@ def client_deleted(*arguments: str) -> Callable[[Scene], object]:
 
 # Faults that can also happen while servers restart: `make soak HOURS=n` causes them during changes.
 ANYTIME = [
-    Fault("leader deleted in order", 0.5, deleted(), short=True),
-    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), short=True, single_goal=2.5),
-    Fault("leader killed", 2.5, killed, short=True),
+    Fault("leader deleted in order", 0.5, deleted(), hands_over=True),
+    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), hands_over=True),
+    Fault("leader killed", 2.5, killed),
     Fault("leader out of memory", 2.5, lambda scene: faults.exhaust_memory(*scene.pod)),
-    Fault("leader evicted", 0.5, evicted),
+    Fault("leader evicted", 0.5, evicted, hands_over=True),
     Fault("leader frozen for 15 s", 3, frozen),
     Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True),
     Fault("20 % loss at the leader's node for 20 s", 3, lossy, hits_node=True),
     Fault("leader's node powered off", 5, powered_off, hits_node=True),
-    Fault(
-        "all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), short=True, single_goal=10
-    ),
+    Fault("all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), single_goal=10),
     Fault(
         "all servers deleted",
         10,
@@ -263,7 +280,7 @@ ANYTIME = [
 
 CLIENT_FAULTS = [
     Fault("client deleted in order", 0.5, client_deleted()),
-    Fault("client deleted by force", 0.5, client_deleted("--force", "--grace-period=0"), short=True),
+    Fault("client deleted by force", 0.5, client_deleted("--force", "--grace-period=0")),
     Fault("client killed", 0.5, lambda scene: killed(scene, used_client(scene))),
 ]
 

@@ -31,7 +31,7 @@ def local_kubernetes(name: str, folder: Path, **options: Any) -> Generator[Local
 
 @contextmanager
 def _one_at_a_time() -> Generator[None]:
-    """Let only one worker run the block at a time."""
+    """Let only one process run the block at a time."""
     folder = os.open(Path(__file__).parent, os.O_RDONLY)
     fcntl.flock(folder, fcntl.LOCK_EX)
     try:

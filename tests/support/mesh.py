@@ -11,10 +11,15 @@ import yaml
 from consul_cluster.monitoring.alerts import ENVOY_REFUSALS
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.pods import IDLE, restricted_namespace, running
+from tests.support.pods import IDLE, pod, restricted_namespace, running
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
+
+EXAMPLES = PROJECT_DIR / "examples" / "mesh"
+
+
+CURL = ("curl", "--silent", "--show-error", "--max-time", "3")
 
 # The Deployments that `caller` calls, by its ports. The protocol of the second is HTTP.
 STORES = {5432: "store", 5433: "http-store"}
@@ -126,3 +131,28 @@ def no_call_fails(namespace: Consul) -> Generator[None]:
     print(found := answers())
     assert found.keys() == {f"{port} 200" for port in STORES}, found
     assert {*refusals(namespace, "caller").values()} == {0}
+
+
+def one_of(mesh: Consul, name: str) -> dict[str, Any]:
+    return mesh.objects("pods", f"--selector=app={name}")[0]
+
+
+def call(mesh: Consul, caller: str, url: str) -> str:
+    return mesh.run(caller, *CURL, url, check=False)
+
+
+@contextmanager
+def running_examples(namespace: Consul) -> Generator[None]:
+    """Run the pods of examples/mesh, and `outsider`, which is not in the mesh."""
+    namespace.kubectl("apply", "--filename", str(EXAMPLES))
+    with running(namespace, pod("outsider", IDLE)):
+        namespace.kubectl("rollout", "status", "deployments")
+        yield
+    namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
+
+
+def wait_for_answers(namespace: Consul) -> None:
+    """Wait until each store answers `caller`."""
+    for port, store in STORES.items():
+        command = (*CURL, "--fail", f"127.0.0.1:{port}/health")
+        wait_for(f"answer of {store}", lambda command=command: namespace.run("caller", *command), 120)

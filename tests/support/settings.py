@@ -5,7 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from tools import toolchain
-from tools.devcluster.addons import INGRESS_NAMESPACE
+from tools.devcluster.addons import INGRESS_NAMESPACE, STORAGE_CLASS
 
 
 def as_config(settings: Mapping[str, Any]) -> dict[str, str]:
@@ -65,6 +65,7 @@ E2E_PRODUCTION: dict[str, Any] = {
 
 # On 31 December only: tests run the Jobs of snapshots themselves.
 RARE_SNAPSHOTS: dict[str, Any] = {"snapshotSchedule": "0 0 31 12 *", "snapshotTestSchedule": "0 0 31 12 *"}
+SNAPSHOTS_ON_CLAIM: dict[str, Any] = RARE_SNAPSHOTS | {"snapshotClaim": "snapshots"}
 
 DEVELOPMENT: dict[str, Any] = {
     "environment": "development",
@@ -74,3 +75,17 @@ DEVELOPMENT: dict[str, Any] = {
 }
 
 PRODUCTION: dict[str, Any] = {"environment": "production", "storageClass": "standard"}
+
+
+def snapshot_claim(namespace: str) -> dict[str, Any]:
+    """Return the claim that SNAPSHOTS_ON_CLAIM needs."""
+    return {
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": SNAPSHOTS_ON_CLAIM["snapshotClaim"], "namespace": namespace},
+        "spec": {
+            "accessModes": ["ReadWriteOnce"],
+            "storageClassName": STORAGE_CLASS,
+            "resources": {"requests": {"storage": "1Gi"}},
+        },
+    }

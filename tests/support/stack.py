@@ -219,3 +219,7 @@ class Stack:
         """Return the resources in the state, with secrets in plain text."""
         exported = json.loads(self.pulumi("stack", "export", "--show-secrets").stdout)
         return exported["deployment"].get("resources", [])
+
+    def urns(self) -> set[str]:
+        """Return the URNs of the resources in the state."""
+        return {resource["urn"] for resource in self.deployment()}

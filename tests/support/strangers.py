@@ -3,7 +3,13 @@
 import json
 from collections.abc import Generator, Mapping
 from contextlib import AbstractContextManager, contextmanager
+from datetime import UTC, datetime, timedelta
 from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.x509.oid import NameOID
 
 from tests.support.consul import Consul, client_names, server_names, wait_for
 from tests.support.pods import pod, running
@@ -84,3 +90,22 @@ def forget(consul: Consul, name: str) -> None:
     # Serf blocks for some seconds when a member that is alive is forced to leave.
     wait_for(f"the failure of {name}", lambda: name not in consul.alive())
     wait_for(f"the end of {name} in every agent's list", forgotten)
+
+
+def foreign_ca() -> str:
+    """Return the certificate of another CA with the same name as the cluster's CA."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    name = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "Consul CA dc1.consul")])
+    now = datetime.now(UTC)
+    certificate = (
+        x509.CertificateBuilder()
+        .subject_name(name)
+        .issuer_name(name)
+        .public_key(key.public_key())
+        .serial_number(x509.random_serial_number())
+        .not_valid_before(now)
+        .not_valid_after(now + timedelta(days=1))
+        .add_extension(x509.BasicConstraints(ca=True, path_length=None), critical=True)
+        .sign(key, hashes.SHA256())
+    )
+    return certificate.public_bytes(serialization.Encoding.PEM).decode()

@@ -16,11 +16,12 @@ LONGEST_GAP_SECONDS = 10
 WRITER = """
 i=0
 while :; do
-    if consul kv put "written/$i" "$i" >/dev/null; then
+    if answer=$(curl --silent --show-error --fail-with-body --connect-timeout 30 --cacert /tls/ca.pem \
+        --header @/acl/header --request PUT --data "$i" "$SERVERS/v1/kv/written/$i"); then
         echo "$i $(date +%s)"
         i=$((i + 1))
     else
-        echo "refused at $(date +%s)"
+        echo "refused at $(date +%s): $answer"
     fi
     sleep 0.2
 done
@@ -38,17 +39,13 @@ def writes(stack: Stack, consul: Consul) -> Generator[None]:
         "apiVersion": "v1",
         "kind": "Secret",
         "metadata": {"name": "writer"},
-        "stringData": {"token": consul.token},
+        "stringData": {"header": f"X-Consul-Token: {consul.token}"},
     }
     writer = pod(
         "writer",
         ["sh", "-c", WRITER],
         labels=INSIDE,
-        env={
-            "CONSUL_HTTP_ADDR": outputs["httpsAddress"],
-            "CONSUL_CACERT": "/tls/ca.pem",
-            "CONSUL_HTTP_TOKEN_FILE": "/acl/token",
-        },
+        env={"SERVERS": outputs["httpsAddress"]},
         volumes={
             "/tls": {"secret": {"secretName": outputs["secretName"]}},
             "/acl": {"secret": {"secretName": "writer"}},

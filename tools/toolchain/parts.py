@@ -253,7 +253,7 @@ OLDEST = (
     _oldest_kubernetes("kubelet", 20),
     _oldest_kubernetes("kube-proxy", 20),
 )
-"""The oldest supported version of Kubernetes, for a test of `make soak`."""
+"""The oldest supported version of Kubernetes, for the tests of the area `kubernetes`."""
 
 PROGRAMS = (
     CondaPart(

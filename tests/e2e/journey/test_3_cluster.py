@@ -4,7 +4,6 @@ import base64
 import json
 import ssl
 from functools import partial
-from typing import Any
 
 import httpx
 import pytest
@@ -25,27 +24,6 @@ def test_six_agents_are_alive_on_three_nodes(consul: Consul) -> None:
     for component in ("server", "client"):
         pods = consul.objects("pods", "--selector", f"app.kubernetes.io/component={component}")
         assert {pod["spec"]["nodeName"] for pod in pods} == {"node-1", "node-2", "node-3"}
-
-
-def test_a_second_up_changes_nothing(stack: Stack, consul: Consul) -> None:
-    # The first refresh reads what controllers have set since the objects were created, such as a volume's phase.
-    assert "unchanged" in stack.up("--expect-no-changes")
-    before = properties(stack)
-    assert "unchanged" in stack.up("--expect-no-changes")
-    after = properties(stack)
-    # Compare names only, because the properties contain secrets, which a failure would print.
-    assert [urn for urn in before.keys() | after.keys() if before.get(urn) != after.get(urn)] == []
-    assert stack.pulumi("preview", "--expect-no-changes", "--diff").returncode == 0
-    # Fields that the API server fills in are no drift.
-    assert stack.pulumi("refresh", "--yes", "--skip-preview", "--expect-no-changes").returncode == 0
-
-
-def properties(stack: Stack) -> dict[str, tuple[Any, ...]]:
-    """Return ID, inputs and outputs of each resource in the state, by URN."""
-    return {
-        resource["urn"]: tuple(resource.get(key) for key in ("id", "inputs", "outputs"))
-        for resource in stack.deployment()
-    }
 
 
 def test_every_agent_returns_the_same_keys_and_services(stack: Stack, consul: Consul) -> None:
@@ -86,23 +64,9 @@ def test_no_secret_is_in_an_argument_environment_or_pod_spec(stack: Stack, consu
     assert found == []
 
 
-def test_no_secret_is_in_the_state_or_a_preview(stack: Stack) -> None:
-    values = secrets(stack.deployment())
-    assert values["gossip key"] == stack.outputs()["gossipKey"]
-    with stack.configured(stack.settings | {"logLevel": "warn"}):
-        places = {
-            "state": stack.state.read_text(),
-            "preview": stack.preview("--diff"),
-            "preview as JSON": stack.preview("--json"),
-            "outputs": stack.pulumi("stack", "output", "--json").stdout,
-        }
-    found = [(name, place) for name, value in values.items() for place, text in places.items() if shows(text, value)]
-    assert found == []
-
-
 def test_the_ingress_serves_the_ui_over_https(cluster: LocalKubernetes, stack: Stack, consul: Consul) -> None:
     outputs = stack.outputs()
-    host = outputs["uiUrl"].removeprefix("https://")
+    host = outputs["uiUrl"].removeprefix("https://").removesuffix(f":{cluster.https_port}")
     trusted = ssl.create_default_context(cadata=outputs["caCertificate"])
 
     def page(asked: str) -> httpx.Response:

@@ -10,8 +10,6 @@ from tests.support.consul import Consul, wait_for
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
-pytestmark = pytest.mark.soak
-
 
 @pytest.fixture(scope="module")
 def consumer(stack: Stack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:

@@ -8,7 +8,7 @@ import pytest
 
 from consul_cluster.identity import NAME_LABEL
 from tests.support.consul import Consul
-from tests.support.pods import IDLE, INSIDE, pod, running
+from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import Stack
 
@@ -67,7 +67,7 @@ def callers(stack: Stack) -> Iterator[dict[str, tuple[Consul, str]]]:
             "a server": (inside, "consul-1"),
         }
     for consul in others:
-        consul.kubectl("delete", "namespace", consul.namespace)
+        consul.kubectl("delete", "namespace", consul.namespace, "--wait=false")
 
 
 def listener(name: str) -> dict[str, Any]:
@@ -151,4 +151,19 @@ def test_each_role_has_its_own_service_account(consul: Consul) -> None:
     # Read the pods' owners, because the pod of a finished Job may be deleted.
     owners = [*consul.objects("statefulsets"), *consul.objects("jobs")]
     accounts = sorted(owner["spec"]["template"]["spec"]["serviceAccountName"] for owner in owners)
-    assert accounts == ["consul", "consul-acl", "consul-client", "consul-health", "consul-preflight"]
+    assert accounts == ["consul", "consul-acl", "consul-client", "consul-health", "consul-preflight", "consul-snapshot"]
+
+
+def test_every_pod_resolves_consuls_names(callers: dict[str, tuple[Consul, str]]) -> None:
+    caller, name = callers[OTHER]
+    assert caller.run(name, "nslookup", "-type=a", "app.service.consul").count("Name:") == 3
+
+
+def test_prometheus_reads_the_metrics_of_every_agent(stack: Stack, consul: Consul) -> None:
+    watching = restricted_namespace(stack.kubeconfig, stack.settings["monitoringNamespace"])
+    header = f"Authorization: Bearer {stack.outputs()['metricsToken']}"
+    with running(watching, pod("scraper", IDLE)):
+        for agent in consul.agents():
+            url = f"https://{agent['status']['podIP']}:{HTTPS}/v1/agent/metrics?format=prometheus"
+            metrics = watching.run("scraper", "curl", "-sS", "--insecure", "--header", "@-", url, stdin=header)
+            assert "consul_server_isLeader" in metrics

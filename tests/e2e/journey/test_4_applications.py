@@ -1,0 +1,94 @@
+"""Pods become instances of services by an annotation, and a wrong annotation is refused."""
+
+import json
+import re
+from typing import Any
+
+import pytest
+
+from tests.support.applications import (
+    admitted,
+    application,
+    instances,
+    sidecar_log,
+    tokens_of,
+    tried,
+    workload,
+)
+from tests.support.consul import Consul, wait_for
+from tests.support.stack import PROJECT_DIR
+
+KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
+
+
+def test_the_application_of_the_readme_is_gone_before_it_stops(apps: Consul, consul: Consul) -> None:
+    (file,) = re.findall(r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "README.md").read_text())
+    apps.kubectl("apply", "--filename", str(PROJECT_DIR / file))
+    try:
+        wait_for("two instances", lambda: len(instances(consul, "web")) == 2)
+        first, second = (each["Service"] for each in instances(consul, "web"))
+        name, caller = first["Meta"]["pod-name"], second["Meta"]["pod-name"]
+        assert (first["Address"], first["Port"]) == (apps.address(name), 8080)
+        visible = sidecar_log(apps, name) + json.dumps(apps.objects("pods"))
+        assert [token["SecretID"] in visible for token in tokens_of(consul, "web")] == [False, False]
+
+        apps.kubectl("delete", "pod", name, "--wait=false")
+        wait_for("deregistration", lambda: first["ID"] not in json.dumps(instances(consul, "web", "")))
+        assert apps.run(caller, "curl", "--silent", "--max-time", "2", f"{first['Address']}:8080/health") == "ok\n"
+    finally:
+        apps.kubectl("delete", "--filename", str(PROJECT_DIR / file))
+    wait_for("end of all instances", lambda: not instances(consul, "web", "") and not tokens_of(consul, "web"))
+
+
+@pytest.mark.parametrize(
+    ("key", "value"),
+    [
+        *(
+            ("port", value)
+            for value in ("", "0", "65536", "080", "80\u00a0", "http", "80,81", "a=80,a=81", "a=80,b=80", "A=1")
+        ),
+        *(("check", value) for value in ("health", "tcp/health", "http://web/health", ":0/a", "/a b")),
+        *(("tags", value) for value in ("[a, b]", "- a\n- b\n", "a\f, b")),
+        *(("meta", value) for value in ("team", "team: shop\n", "a.b=c", "consul-a=b")),
+    ],
+)
+def test_a_bad_value_is_refused_with_its_name(apps: Consul, key: str, value: str) -> None:
+    said = tried(apps, application("app", **{"port": "80", key: value}))
+    shown = json.dumps(value, ensure_ascii=False)
+    assert f"denied request: annotation consul-cluster/{key} = {shown} cannot be used; allowed: " in said
+
+
+@pytest.mark.parametrize("kind", KINDS)
+def test_the_author_of_a_workload_sees_the_message(apps: Consul, kind: str) -> None:
+    assert "consul-cluster/port" in tried(apps, workload(kind, application("app", port="http")))
+    assert "serviceAccountName = default cannot" in tried(apps, workload(kind, application("default", port="80")))
+    assert tried(apps, workload(kind, application("app", port=" 80\n"))).endswith("created (server dry run)\n")
+
+
+def test_likely_mistakes_get_a_warning(apps: Consul) -> None:
+    assert "consul-cluster/ports is ignored" in tried(apps, application("app", ports="80"))
+    misplaced = workload("Deployment", application("app"))
+    misplaced["metadata"]["annotations"] = {"consul-cluster/port": "80"}
+    assert "the pod template, needs the annotation" in tried(apps, misplaced)
+
+
+def test_other_pods_stay_as_they_are(apps: Consul) -> None:
+    assert "initContainers" not in admitted(apps, application("app"))
+    elsewhere = Consul(apps.kubeconfig, "kube-public")
+    assert "initContainers" not in admitted(elsewhere, application("default", port="http"))
+
+
+def test_the_policy_keeps_a_pod_valid(apps: Consul) -> None:
+    def changed(**spec: Any) -> dict[str, Any]:
+        made = application("app", port="80")
+        return admitted(apps, made | {"spec": made["spec"] | spec})
+
+    assert "lifecycle" not in changed(terminationGracePeriodSeconds=0)["containers"][0]
+    assert changed(terminationGracePeriodSeconds=1)["terminationGracePeriodSeconds"] == 6
+    (container,), hook = application("app")["spec"]["containers"], {"exec": {"command": ["true"]}}
+    own = [container | {"name": when.lower(), "lifecycle": {when: hook}} for when in ("preStop", "postStart")]
+    hooks = [each["lifecycle"] for each in changed(containers=own)["containers"]]
+    assert hooks == [{"preStop": hook}, {"postStart": hook, "preStop": {"sleep": {"seconds": 5}}}]
+    assert len(changed(resources={"limits": {"cpu": "100m", "memory": "32Mi"}})["initContainers"]) == 1
+    once = changed()
+    assert changed(**once) == once

@@ -1,0 +1,62 @@
+"""Faults and changes under load: no write, lock, instance or call in the mesh is lost."""
+
+import pytest
+
+from tests.support.certificates import served
+from tests.support.consul import server_names, wait_for
+from tests.support.faults import Scene, handed_over, killed
+from tests.support.journey import under_load
+from tests.support.load import Load
+from tests.support.mesh import roll_out
+from tests.support.operations import consul_cluster, rotate
+
+
+@pytest.fixture(autouse=True)
+def load(stack, consul, apps, mesh):
+    with under_load(stack, consul, apps, mesh):
+        yield
+
+
+@pytest.fixture
+def linearizable(stack, consul):
+    """Add a heavier load. Beside it, an update would take much longer on two cores."""
+    with Load(consul, stack.outputs()["caCertificate"]):
+        yield
+
+
+@pytest.mark.usefixtures("linearizable")
+def test_a_killed_leader_is_replaced_by_an_election(cluster, stack, consul):
+    scene = Scene.now(cluster, stack, consul)
+    # This also shows that the check of the next test can fail.
+    with pytest.raises(AssertionError, match="did not hand over"), handed_over(scene):
+        killed(scene)
+    wait_for("restart", lambda: consul.restarts()[scene.leader])
+    consul.wait_healthy()
+
+
+@pytest.mark.usefixtures("linearizable")
+def test_a_leader_that_is_deleted_by_force_hands_over(cluster, stack, consul):
+    scene = Scene.now(cluster, stack, consul)
+    with handed_over(scene):
+        consul.kubectl("delete", "pod", scene.leader, "--force", "--grace-period=0")
+    consul.wait_healthy()
+
+
+def test_a_rollout_in_the_mesh_drops_no_call(mesh):
+    roll_out(mesh)
+
+
+def test_a_rotation_replaces_every_certificate_without_a_restart(stack, consul):
+    before, agents = served(consul), consul.uids()
+    consul_cluster(stack, *rotate(stack, "certificates"))
+    stack.read_settings()
+    assert [at for at, item in served(consul).items() if item.public_key() == before[at].public_key()] == []
+    assert consul.uids() == agents
+
+
+def test_two_servers_are_added_without_a_restart(stack, consul):
+    before = consul.uids()
+    stack.configure(stack.settings | {"serverReplicas": 5})
+    stack.up()
+    assert {peer.name for peer in consul.peers() if peer.voter} == server_names(5)
+    assert before.items() <= consul.uids().items()

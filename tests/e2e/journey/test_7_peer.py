@@ -1,0 +1,47 @@
+"""A second stack becomes a peer: each finds the other's services, and the mesh fails over."""
+
+import pytest
+
+from tests.support.consul import wait_for
+from tests.support.mesh import STORES, no_call_fails, running_stores, with_mesh
+from tests.support.operations import consul_cluster
+from tests.support.peers import Site
+from tests.support.stack import Stack
+
+
+@pytest.fixture(scope="module")
+def west(cluster, stack, tmp_path_factory):
+    """Yield the peer, which has one server and one client, and exports its stores."""
+    folder = tmp_path_factory.mktemp("west")
+    west = Site(Stack(folder, "west", cluster.kubeconfig, backend=stack.backend), cluster, stack.name)
+    west.stack.configure(with_mesh({"environment": "development", "namespace": "west", "storageNodes": ["node-1"]}))
+    west.update(
+        serverReplicas=1,
+        clientReplicas=1,
+        clientNamespaces=[west.apps.namespace],
+        meshNamespaces=[west.apps.namespace],
+        peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
+        intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
+    )
+    with running_stores(west.apps, replicas=1):
+        assert "warning" not in consul_cluster(stack, "peer", stack.name, "west")
+        yield west
+
+
+def test_the_peer_finds_the_exported_service(west, apps):
+    addresses = sorted(pod["status"]["podIP"] for pod in apps.objects("pods", "--selector=app=app"))
+    assert len(addresses) == 3
+    wait_for("instances at the peer", lambda: west.imported("app") == addresses)
+
+
+def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
+    here = Site(stack, cluster, west.stack.name)
+    wait_for("gateways", lambda: all(len(here.imported(f"{store}-sidecar-proxy")) == 2 for store in STORES.values()))
+    with no_call_fails(mesh):
+        mesh.kubectl("scale", "deployment", *STORES.values(), "--replicas=0")
+        wait_for("end of the stores", lambda: "store" not in mesh.kubectl("get", "pods"))
+
+
+def test_the_journey_leaves_no_problem_and_no_drift(stack, west):
+    assert "No problems" in consul_cluster(stack, "status", stack.name)
+    stack.preview("--expect-no-changes")

@@ -1,0 +1,31 @@
+"""Earlier versions of this program, from the repository's history."""
+
+import subprocess
+from pathlib import Path
+
+from tests.support.stack import PROJECT_DIR
+
+# The version from which the journey upgrades.
+LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
+
+_GIT_SECONDS = 120
+
+
+def extracted(commit: str, folder: Path, repository: Path = PROJECT_DIR) -> Path:
+    """Extract a version, and return its folder. A shallow clone fetches the commit first."""
+
+    def git(*arguments: str, check: bool = False) -> subprocess.CompletedProcess[bytes]:
+        command = ["git", *arguments]
+        return subprocess.run(command, cwd=repository, capture_output=True, check=check, timeout=_GIT_SECONDS)
+
+    if git("cat-file", "-e", commit).returncode:
+        fetched = git("fetch", "--depth=1", "origin", commit)
+        assert fetched.returncode == 0, (
+            f"This clone lacks the commit {commit}, from which the test upgrades, and cannot fetch it from origin."
+            f" Run `git fetch REPOSITORY {commit}` with a repository that has it.\n{fetched.stderr.decode()}"
+        )
+    folder.mkdir()
+    archive = git("archive", commit, check=True).stdout
+    subprocess.run(["tar", "--extract", f"--directory={folder}"], input=archive, check=True)
+    (folder / ".venv").symlink_to(PROJECT_DIR / ".venv")
+    return folder
