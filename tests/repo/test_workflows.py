@@ -1,5 +1,7 @@
 """The GitHub workflows: actionlint accepts them, and they run what make runs locally."""
 
+import json
+import os
 import re
 import subprocess
 import tomllib
@@ -10,13 +12,16 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.support.areas import AREAS
 from tools import toolchain
 from tools.preview.__main__ import PACK
 from tools.toolchain.parts import PULUMI_PACKAGE_VERSION, PULUMI_VERSION
 
 PROJECT = Path(__file__).parent.parent.parent
 WORKFLOWS = sorted((PROJECT / ".github" / "workflows").glob("*.yml"))
-STACKS = sorted(path.name.split(".")[1] for path in PROJECT.glob("Pulumi.*.yaml"))
+ACTION = PROJECT / ".github" / "actions" / "make" / "action.yml"
+# `make up CLUSTER=kind` writes a settings file that is not committed.
+STACKS = sorted({path.name.split(".")[1] for path in PROJECT.glob("Pulumi.*.yaml")} - {"kind"})
 
 
 def jobs(workflow: Path) -> dict[str, dict[str, Any]]:
@@ -30,7 +35,8 @@ def has_secrets(job: dict[str, Any]) -> bool:
 def steps() -> Iterator[dict[str, Any]]:
     for workflow in WORKFLOWS:
         for job in jobs(workflow).values():
-            yield from job["steps"]
+            yield from job.get("steps", [])
+    yield from yaml.safe_load(ACTION.read_text())["runs"]["steps"]
 
 
 def pulumi_steps() -> Iterator[dict[str, Any]]:
@@ -44,7 +50,17 @@ def test_actionlint_accepts_the_workflows() -> None:
 
 
 def test_the_workflows_exist() -> None:
-    assert [workflow.stem for workflow in WORKFLOWS] == ["certificates", "preview", "release", "up"]
+    assert [workflow.stem for workflow in WORKFLOWS] == ["certificates", "preview", "release", "tests", "up"]
+
+
+def test_a_release_waits_for_every_area(tmp_path: Path) -> None:
+    release = jobs(PROJECT / ".github" / "workflows" / "release.yml")
+    tests = jobs(PROJECT / release[release["release"]["needs"]]["uses"])
+    (listing,) = (step["run"] for step in tests["test"]["steps"] if step.get("id") == "list")
+    output = tmp_path / "output"
+    subprocess.run(["bash", "-c", listing], cwd=PROJECT, env=os.environ | {"GITHUB_OUTPUT": output}, check=True)
+    assert json.loads(output.read_text().removeprefix("areas=")) == [*AREAS]
+    assert tests["area"]["steps"][-1]["with"] == {"arguments": "e2e AREA=${{ matrix.area }}"}
 
 
 def test_every_pulumi_command_uses_the_policy_pack_of_make_preview() -> None:
@@ -66,16 +82,17 @@ def test_python_has_the_oldest_supported_version() -> None:
 
 
 def test_make_targets_exist() -> None:
-    targets = set(re.findall(r"^([a-z]+):", (PROJECT / "Makefile").read_text(), re.MULTILINE))
+    targets = set(re.findall(r"^([a-z0-9]+):", (PROJECT / "Makefile").read_text(), re.MULTILINE))
     made = {step["run"].split()[1] for step in steps() if step.get("run", "").startswith("make ")}
-    assert made == {"lint", "packages", "preview"}
+    made |= {step["with"]["arguments"].split()[0] for step in steps() if step.get("uses", "").endswith("/make")}
+    assert made == {"down", "e2e", "lint", "packages", "preview", "test", "up"}
     assert made <= targets
 
 
 @pytest.mark.parametrize("workflow", WORKFLOWS, ids=lambda path: path.stem)
 def test_each_job_runs_all_stacks_and_dev_only_without_secrets(workflow: Path) -> None:
-    runs = {name: job for name, job in jobs(workflow).items() if "strategy" in job}
-    assert runs or workflow.stem == "release"
+    runs = {name: job for name, job in jobs(workflow).items() if "strategy" in job and name != "area"}
+    assert runs or workflow.stem in ("release", "tests")
     for name, job in runs.items():
         expected = [stack for stack in STACKS if stack != "dev"] if has_secrets(job) else STACKS
         assert sorted(job["strategy"]["matrix"]["stack"]) == expected, f"{workflow.stem} {name}"
@@ -90,7 +107,7 @@ def test_each_stack_has_its_own_passphrase() -> None:
 def test_an_update_is_never_cancelled_by_another_run() -> None:
     for workflow in WORKFLOWS:
         for job in jobs(workflow).values():
-            if any(step.get("with", {}).get("command") == "up" for step in job["steps"]):
+            if any(step.get("with", {}).get("command") == "up" for step in job.get("steps", [])):
                 assert job["concurrency"] == {"group": "up-${{ matrix.stack }}", "cancel-in-progress": False}
                 assert job["strategy"]["max-parallel"] == 1
                 assert "timeout-minutes" not in job
@@ -111,7 +128,7 @@ def test_permissions_are_minimal() -> None:
         assert content["permissions"] == {"contents": "read"}
         for name, job in content["jobs"].items():
             expected = None
-            if any(step.get("with", {}).get("comment-on-pr") for step in job["steps"]):
+            if any(step.get("with", {}).get("comment-on-pr") for step in job.get("steps", [])):
                 expected = {"contents": "read", "pull-requests": "write"}
             elif name == "stay-enabled":
                 # It runs no code of the repository.
@@ -125,8 +142,8 @@ def test_permissions_are_minimal() -> None:
 def test_actions_are_pinned_by_commit() -> None:
     """A tag can be moved to another commit. The comment tells readers and Dependabot the version."""
     used: dict[str, set[str]] = {}
-    for file in (*WORKFLOWS, *(PROJECT / "docs").glob("*.md")):
-        for line in re.findall(r"^ *(?:- )?uses: (.*)", file.read_text(), re.MULTILINE):
+    for file in (*WORKFLOWS, ACTION, *(PROJECT / "docs").glob("*.md")):
+        for line in re.findall(r"^ *(?:- )?uses: (?!\./)(.*)", file.read_text(), re.MULTILINE):
             assert re.fullmatch(r"[\w-]+/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+", line), f"{file.name}: {line}"
             used.setdefault(line.partition("@")[0], set()).add(line)
     assert all(len(lines) == 1 for lines in used.values())
@@ -136,7 +153,8 @@ def test_the_checkout_keeps_no_credentials() -> None:
     for step in steps():
         if step.get("uses", "").startswith("actions/checkout@"):
             # The release pushes with the credentials of the checkout.
-            assert step["with"] in ({"persist-credentials": False}, {"ssh-key": "${{ secrets.RELEASE_KEY }}"})
+            options = {key: value for key, value in step["with"].items() if key != "fetch-depth"}
+            assert options in ({"persist-credentials": False}, {"ssh-key": "${{ secrets.RELEASE_KEY }}"})
 
 
 def test_pull_requests_of_forks_get_no_secrets() -> None:

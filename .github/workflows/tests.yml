@@ -1,0 +1,78 @@
+# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area.
+name: Tests
+
+on:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+  workflow_call:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: tests-${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    outputs:
+      areas: ${{ steps.list.outputs.areas }}
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0 # without credentials, a test cannot fetch an earlier version from a private repository
+      - id: list
+        run: |
+          python3 -c 'import json; from tests.support.areas import AREAS; print(f"areas={json.dumps([*AREAS])}")' >> "$GITHUB_OUTPUT"
+      - uses: ./.github/actions/make
+        with:
+          arguments: test
+
+  area:
+    needs: test # which fills the cache
+    if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+    strategy:
+      fail-fast: false
+      matrix:
+        area: ${{ fromJSON(needs.test.outputs.areas) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          fetch-depth: 0
+      - if: matrix.area == 'programs'
+        run: |
+          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
+          echo "$RUNNER_TEMP/mamba/bin" >> "$GITHUB_PATH"
+      - uses: ./.github/actions/make
+        with:
+          arguments: e2e AREA=${{ matrix.area }}
+
+  # The only test with the released Pulumi and the official images.
+  kind:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
+        with:
+          python-version: "3.11"
+      - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
+        with:
+          pulumi-version: 3.280.0
+      # The runner has kind and kubectl.
+      - run: make up CLUSTER=kind
+      - run: |
+          environment=$(make -s env CLUSTER=kind)
+          eval "$environment"
+          bash tests/first_steps.sh kind
+      - run: make down CLUSTER=kind
