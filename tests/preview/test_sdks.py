@@ -14,6 +14,7 @@ from tests.support.installed_package import install
 from tests.support.manifests import planned
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
+from tools.toolchain import golang
 
 SDK = "sdks/consul-cluster"
 
@@ -52,7 +53,7 @@ def test_go(tmp_path: Path) -> None:
         compiled = tmp_path / f"{package}.a"
         compiled.parent.mkdir(parents=True, exist_ok=True)
         command = ["go", "tool", "compile", "-I", libraries, "-I", tmp_path, "-p", package, "-o", compiled]
-        subprocess.run([*command, *folder.glob("*.go")], check=True)
+        subprocess.run([*command, *folder.glob("*.go")], env=golang.environment(), check=True)
 
 
 def test_python(stack: Stack, tmp_path: Path) -> None:

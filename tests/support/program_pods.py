@@ -99,7 +99,8 @@ def _env() -> dict[str, str]:
     # The image has only those libraries of the C library that curl needs. The part `curl` has them all.
     libraries = (
         f"{folders[name]}/root/{place}/{platform.machine()}-linux-gnu"
-        for name, place in (("curl", "lib"), ("haproxy", "lib"), ("haproxy", "usr/lib"))
+        for name in ("curl", "haproxy")
+        for place in ("lib", "usr/lib")
     )
     return {
         "PATH": ":".join(("/bin", "/usr/bin", "/usr/sbin", *programs)),

@@ -16,16 +16,16 @@ from tools.toolchain.errors import ToolchainError
 REQUIRED = (1, 26, 7)
 """The minimum version: the newest that the go.mod of a part requires."""
 
-PINNED = "go1.26.8"
+PINNED = "go1.27.3"
 """The version that is downloaded if the machine has no suitable one."""
 
-DOWNLOADS = {
-    ("Linux", "x86_64"): ("linux-amd64", "h1:ZOmGe1OnfREDMIdb1Qi4G9JSuDPBLGExZMQ4nis1RXM="),
-    ("Linux", "aarch64"): ("linux-arm64", "h1:sYL/O6MqS68ML0kjsQ36WoYIpJqkw60TxizWUYUKQMc="),
-}
-"""Go's name for each system and processor, and the hash of PINNED for it, as in go.sum."""
+_DOWNLOADER = (1, 21)
+"""The first version that can download another one."""
 
-ISOLATED = {"GOTOOLCHAIN": "local", "GOWORK": "off"}
+_WITHOUT_DOWNLOADER = ("bookworm", "jammy")
+"""Debian 12 and Ubuntu 22.04, whose package golang-go is older than that."""
+
+_ISOLATED = {"GOTOOLCHAIN": "local", "GOWORK": "off"}
 """With these variables, `go` switches to no other version, and ignores the user's workspace."""
 
 FLAGS = ("-trimpath", "-buildvcs=false", "-gcflags=all=-dwarf=false -l", "-gcflags=std=-dwarf=false")
@@ -59,35 +59,43 @@ AT_ONCE = at_once(CORES, _free_memory())
 TARGET = {"CGO_ENABLED": "0"}
 """Static programs also run in images without a C library."""
 
-_ADVICE = (
-    f"Install Go {'.'.join(map(str, REQUIRED))} or later (https://go.dev/doc/install) "
-    "and put its `go` on your PATH; the toolchain is built from source with it."
-)
-
 
 @cache
-def users_version() -> str | None:
-    """Return the version of the `go` on the PATH, or None if it is missing or too old."""
+def _on_path() -> str | None:
+    """Return the version of the `go` on the PATH, or None if there is none."""
     if shutil.which("go") is None:
         return None
     # Run in /, because the go.mod of a module could select another Go.
-    shown = run(["go", "env", "GOVERSION"], env=os.environ | ISOLATED, cwd=Path("/"), check=False).stdout.strip()
-    found = re.match(r"go(\d+)\.(\d+)(?:\.(\d+))?", shown)
-    return shown if found and tuple(int(number or 0) for number in found.groups()) >= REQUIRED else None
+    return run(["go", "env", "GOVERSION"], env=os.environ | _ISOLATED, cwd=Path("/"), check=False).stdout.strip()
+
+
+def _has(least: tuple[int, ...]) -> bool:
+    found = re.match(r"go(\d+)\.(\d+)(?:\.(\d+))?", _on_path() or "")
+    return found is not None and tuple(int(number or 0) for number in found.groups()) >= least
+
+
+def _can_download() -> bool:
+    if _on_path() is not None or shutil.which("apt-get") is None:
+        return _has(_DOWNLOADER)
+    return platform.freedesktop_os_release().get("VERSION_CODENAME") not in _WITHOUT_DOWNLOADER
+
+
+def users_version() -> str | None:
+    """Return the version of the `go` on the PATH, or None if it is missing or too old."""
+    return _on_path() if _has(REQUIRED) else None
 
 
 def version() -> str:
     """Return the version that builds the parts. Raise ToolchainError with what to install if there can be none."""
     if own := users_version():
         return own
-    if (platform.system(), platform.machine()) not in DOWNLOADS:
-        raise ToolchainError(
-            f"`go` is missing or too old, and no download is pinned for {platform.system()} on {platform.machine()}. "
-            f"{_ADVICE}"
-        )
-    if not (pinned_folder().exists() or shutil.which("go") or shutil.which("apt-get")):
-        raise ToolchainError(f"`go` was not found on the PATH. {_ADVICE}")
-    return PINNED
+    if pinned_folder().exists() or _can_download():
+        return PINNED
+    found = "`go` was not found on the PATH" if _on_path() is None else f"`go env GOVERSION` says {_on_path()!r}"
+    raise ToolchainError(
+        f"{found}. Install Go {'.'.join(map(str, _DOWNLOADER))} or later (https://go.dev/doc/install) "
+        "and put its `go` on your PATH; it downloads the version that the build needs."
+    )
 
 
 def pinned_folder() -> Path:
@@ -113,7 +121,7 @@ def environment(family: str = "") -> dict[str, str]:
         os.environ
         | ({} if users_version() else pinned)
         | TARGET
-        | ISOLATED
+        | _ISOLATED
         | {
             "GOFLAGS": "-mod=readonly -modcacherw",
             "GOCACHE": str(caches() / "build"),

@@ -24,7 +24,9 @@ FAKE_GO = """#!/bin/sh
 echo "$*" >> "$FAKE_GO_CALLS"
 case $1 in
 env) echo "$FAKE_GO_VERSION" ;;
-mod) mkdir -p "$GOMODCACHE/$3/bin"; sed 's/echo built/echo pinned/' "$0" > "$GOMODCACHE/$3/bin/go" ;;
+version)
+    root=$GOMODCACHE/golang.org/toolchain@v0.0.1-$GOTOOLCHAIN
+    mkdir -p "$root/bin"; sed 's/echo built/echo pinned/' "$0" > "$root/bin/go"; chmod +x "$root/bin/go" ;;
 list) echo some/package ;;
 build)
     [ -z "$FAKE_GO_FAILS" ] || { echo "main.go:1:1: syntax error"; exit 2; }
@@ -55,9 +57,9 @@ def go(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     }.items():
         monkeypatch.setenv(name, value)
     monkeypatch.setattr(part_kinds, "HERE", tmp_path)
-    golang.users_version.cache_clear()
+    golang._on_path.cache_clear()
     yield calls
-    golang.users_version.cache_clear()
+    golang._on_path.cache_clear()
 
 
 def go_part(name: str, after: str = "") -> GoPart:
@@ -228,14 +230,14 @@ def test_cores_and_memory_decide_how_many_builds_run_at_once(cores: int, free_gi
     assert golang.at_once(cores, free_gib * 2**30) == expected
 
 
-@pytest.mark.parametrize("version", ["go1.25.9", "go1.26.1", "go1.9", "devel", ""])
+@pytest.mark.parametrize("version", ["go1.25.9", "go1.26.1", "go1.21.0"])
 def test_an_old_go_downloads_the_pinned_one(monkeypatch: pytest.MonkeyPatch, go: Path, version: str) -> None:
     monkeypatch.setenv("FAKE_GO_VERSION", version)
     assert golang.version() == golang.PINNED
     for part in (go_part("first"), go_part("second")):
         build([part], quiet())
         assert (part.folder / "bin" / part.name).read_text() == "pinned\n"
-    assert go.read_text().count("mod download") == 1
+    assert go.read_text().splitlines().count("version") == 1
 
 
 def test_the_pinned_go_is_new_enough(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -243,16 +245,16 @@ def test_the_pinned_go_is_new_enough(monkeypatch: pytest.MonkeyPatch) -> None:
     assert golang.users_version() == golang.PINNED
 
 
-def test_an_old_go_is_refused_where_no_download_is_pinned(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv("FAKE_GO_VERSION", "go1.25.9")
-    monkeypatch.setattr("platform.system", lambda: "Darwin")
-    with pytest.raises(ToolchainError, match=r"Install Go 1\.26\.7"):
+@pytest.mark.parametrize("version", ["go1.19.8", "go1.9", "devel", ""])
+def test_a_go_that_cannot_download_another_is_refused(monkeypatch: pytest.MonkeyPatch, version: str) -> None:
+    monkeypatch.setenv("FAKE_GO_VERSION", version)
+    with pytest.raises(ToolchainError, match=r"Install Go 1\.21"):
         golang.version()
 
 
 def test_without_go_and_apt_the_error_says_what_to_install(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    with pytest.raises(ToolchainError, match=r"`go` was not found on the PATH.*Install Go 1\.26"):
+    with pytest.raises(ToolchainError, match=r"`go` was not found on the PATH.*Install Go 1\.21"):
         golang.version()
 
 
