@@ -137,6 +137,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             "SERVERS": servers_url,
             "CA_FILE": ca_file,
             "CONSUL_OWN_URL": agent_config.OWN_URL,
+            "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{agent_config.GRPC_TLS_PORT}",
             "VOTER_FILE": agent_config.VOTER_FILE,
             "NODE_ID_FILE": agent_config.NODE_ID_FILE,
             "FORMED_FILE": f"{agent_config.CONFIG_DIR}/{agent_config.FORMED_FILE}",

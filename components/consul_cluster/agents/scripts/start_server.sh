@@ -10,10 +10,18 @@ call() { token | curl --silent --fail --max-time 1 --cacert "$CA_FILE" --header 
 # A server without data has a new ID. The catalog accepts it only after gossip has found the old server dead.
 name_is_taken() { call "$SERVERS/v1/health/node/$POD_NAME?filter=CheckID==serfHealth" | grep -q '"Status":"passing"'; }
 
+# The HTTP API may open a connection to a server for this call, which a deleted pod cannot do. gRPC stays on the loopback.
+# The five bytes are an empty message.
+transfer_by_grpc() {
+    printf '\0\0\0\0\0' | call --header 'Content-Type: application/grpc' --data-binary @/dev/fd/3 --dump-header - --output /dev/null \
+        "$CONSUL_OWN_GRPC_URL/hashicorp.consul.internal.operator.OperatorService/TransferLeader" 3<&0 | grep -q '^grpc-status: 0'
+}
+
 # A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
 stop() {
     if call "$CONSUL_OWN_URL/v1/agent/self" | grep -q '"leader":"true"'; then
-        call --request POST --output /dev/null "$CONSUL_OWN_URL/v1/operator/raft/transfer-leader"
+        # Another version of Consul may lack the internal gRPC method.
+        transfer_by_grpc || call --request POST --output /dev/null "$CONSUL_OWN_URL/v1/operator/raft/transfer-leader"
     fi
     kill "$agent"
     stopping=1

@@ -28,6 +28,7 @@ def start(folder: Path, answers: list[str], agent: str = "") -> subprocess.Popen
         "PATH": f"{folder}:/usr/bin:/bin",
         "SERVERS": "https://consul-ui.consul.svc:8501",
         "CONSUL_OWN_URL": "http://own",
+        "CONSUL_OWN_GRPC_URL": "https://own",
         "POD_NAME": "consul-1",
         "CA_FILE": "ca.pem",
         "VOTER_FILE": str(folder / "voter"),
@@ -101,3 +102,8 @@ def test_the_pod_stays_for_a_moment_if_the_others_have_a_leader(tmp_path: Path, 
     calls, seconds = stopped(tmp_path, answer)
     assert calls[-2:] == ["stopped", QUESTION]
     assert (seconds >= 2) == (answer == LEADER)
+
+
+def test_a_hand_over_by_grpc_is_not_repeated(tmp_path: Path) -> None:
+    calls, _ = stopped(tmp_path, '"leader":"true"\ngrpc-status: 0')
+    assert calls[calls.index("stopped") - 1].endswith("OperatorService/TransferLeader")
