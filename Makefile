@@ -104,7 +104,7 @@ test: lint ## Run the unit tests, and try every feature on a local Kubernetes
 	@$(RUN_AREAS) unit scripts quick journey
 
 .PHONY: e2e
-e2e: $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; without AREA, list the areas
+e2e: $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
 	@$(RUN_AREAS) "$(AREA)"
 
 .PHONY: soak

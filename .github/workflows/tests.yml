@@ -40,6 +40,7 @@ jobs:
       fail-fast: false
       matrix:
         area: ${{ fromJSON(needs.test.outputs.areas) }}
+        exclude: [{ area: unit }, { area: scripts }, { area: quick }, { area: journey }] # those of `make test`
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -55,7 +56,7 @@ jobs:
         with:
           arguments: e2e AREA=${{ matrix.area }}
 
-  # The only test with the released Pulumi and the official images.
+  # The only job with the official images and the pinned release of Pulumi.
   kind:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

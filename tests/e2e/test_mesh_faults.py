@@ -45,12 +45,16 @@ def mesh(cluster: LocalKubernetes) -> Consul:
 
 
 @pytest.fixture(scope="module")
-def meshed(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Yield a stack of its own, with the previous version of Consul, while `caller` and its stores run."""
-    cluster.load_image(toolchain.consul_image("consul-previous-image"))
+def meshed(
+    request: pytest.FixtureRequest, cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempPathFactory
+) -> Iterator[Stack]:
+    """Yield a stack of its own, while `caller` and its stores run."""
     stack = Stack(tmp_path_factory.mktemp("mesh"), kubeconfig=cluster.kubeconfig)
     settings = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")}
-    settings |= {"namespace": NAMESPACE, "image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"}
+    settings |= {"namespace": NAMESPACE}
+    if any(item.name == "test_no_call_fails[upgrade of Consul]" for item in request.session.items):
+        cluster.load_image(toolchain.consul_image("consul-previous-image"))
+        settings["image"] = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
     stack.configure(with_mesh(settings))
     with stack.updated(NAMESPACE), caller_and_stores(mesh):
         yield stack

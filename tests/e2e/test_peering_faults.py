@@ -39,14 +39,18 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
             west = stack.enter_context(local_kubernetes("west", tmp_path_factory.mktemp("west"), nodes=1, second=True))
             route(east, west)
             stack.enter_context(load_balancer(east, "east"))
-        east.load_image(toolchain.consul_image("consul-previous-image"))
         pair = sites(tmp_path_factory.mktemp("peers"), east, west)
         add_meshes(pair)
         for site in pair:
             prepare(site.cluster, site.apps.namespace)
-        previous = {"image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}", "clientReplicas": 2}
-        pair.changing.stack.configure(pair.changing.stack.settings | previous)
-        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS)
+        changing = pair.changing.stack.settings | {"clientReplicas": 2}
+        # FAULTS upgrade one side and give east three servers. Without them, the peers begin in that state.
+        with_faults = any("comes_back_by_itself" in item.name for item in request.session.items)
+        if with_faults:
+            east.load_image(toolchain.consul_image("consul-previous-image"))
+            changing["image"] = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
+        pair.changing.stack.configure(changing)
+        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS, serverReplicas=1 if with_faults else 3)
         pair.west.update()
         for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
             stack.enter_context(running)

@@ -1,5 +1,6 @@
 """Every test belongs to one area of tests/areas.toml, and `make soak` reports all its results."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -15,7 +16,8 @@ from tools.toolchain.cli import _wanted
 
 def run_pytest(folder, *arguments):
     command = [sys.executable, "-m", "pytest", "--quiet", *arguments]
-    return subprocess.run(command, cwd=folder, capture_output=True, text=True, check=False)
+    env = os.environ | {"PYTEST_ADDOPTS": ""}
+    return subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
 
 
 def test_each_test_is_in_one_area_and_each_entry_has_a_test():

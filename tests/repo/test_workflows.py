@@ -144,7 +144,7 @@ def test_actions_are_pinned_by_commit() -> None:
     used: dict[str, set[str]] = {}
     for file in (*WORKFLOWS, ACTION, *(PROJECT / "docs").glob("*.md")):
         for line in re.findall(r"^ *(?:- )?uses: (?!\./)(.*)", file.read_text(), re.MULTILINE):
-            assert re.fullmatch(r"[\w-]+/[\w-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+", line), f"{file.name}: {line}"
+            assert re.fullmatch(r"[\w-]+/[\w/-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+", line), f"{file.name}: {line}"
             used.setdefault(line.partition("@")[0], set()).add(line)
     assert all(len(lines) == 1 for lines in used.values())
 

@@ -2,15 +2,15 @@
 
 import base64
 import json
-import os
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Collection, Generator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
-from tempfile import TemporaryFile
 from typing import Any, NamedTuple, TypeVar
 
 from tools import toolchain
@@ -74,7 +74,8 @@ class Consul:
 
     def agents(self, component: str = "") -> list[dict[str, Any]]:
         """Return the pods of all agents, or of one component (`server` or `client`)."""
-        return self.objects("pods", "--selector", _agent_labels(component))
+        labels = ["app.kubernetes.io/name=consul", *([f"app.kubernetes.io/component={component}"] if component else [])]
+        return self.objects("pods", "--selector", ",".join(labels))
 
     def uids(self, component: str = "") -> dict[str, str]:
         """Return the UID of each agent's pod, by the pod's name. A new pod with the same name has another UID."""
@@ -119,23 +120,22 @@ class Consul:
 
     @contextmanager
     def watched(self, component: str, declared: int) -> Generator[list[int]]:
-        """Yield a list that has, after the block, how many of a component's agents were not ready at each change."""
+        """Yield a list to which the number of a component's agents that are not ready is added every 0.2 s."""
         missing: list[int] = []
-        is_ready = {pod["metadata"]["name"]: ready(pod) for pod in self.agents(component)}
-        pods = f"/api/v1/namespaces/{self.namespace}/pods?watch=true&labelSelector={_agent_labels(component)}"
-        command = [toolchain.binary("kubectl"), "--kubeconfig", self.kubeconfig, "get", "--raw", pods]
-        with TemporaryFile("w+") as events, subprocess.Popen(command, stdout=events) as watch:
+        done = threading.Event()
+
+        def watch() -> None:
+            while not done.is_set():
+                missing.append(declared - sum(ready(pod) for pod in self.agents(component)))
+                time.sleep(0.2)
+
+        with ThreadPoolExecutor() as pool:
+            watching = pool.submit(watch)
             try:
-                wait_for("start of the watch", lambda: os.fstat(events.fileno()).st_size)
                 yield missing
-                assert watch.poll() is None, "the watch ended early"
             finally:
-                watch.terminate()
-                watch.wait()
-            events.seek(0)
-            for event in (json.loads(line) for line in events if line.endswith("\n")):
-                is_ready[event["object"]["metadata"]["name"]] = event["type"] != "DELETED" and ready(event["object"])
-                missing.append(declared - sum(is_ready.values()))
+                done.set()
+            watching.result()
 
     def run(self, pod: str, *command: str, check: bool = True, stdin: str | None = None) -> str:
         """Run a command in a pod and return what it prints. If `stdin` does not arrive, send it once more."""
@@ -235,10 +235,6 @@ class Consul:
             raise AssertionError(f"{members}, {peers}, ready: {sorted(ready_pods)}")
 
         wait_for("a healthy cluster", healthy, seconds)
-
-
-def _agent_labels(component: str) -> str:
-    return "app.kubernetes.io/name=consul" + (f",app.kubernetes.io/component={component}" if component else "")
 
 
 def ready(pod: dict[str, Any]) -> bool:

@@ -12,10 +12,17 @@ runs:
     - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
       with:
         python-version: "3.11"
-    - uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
+    # Only `make test` saves the cache: one for each area would exceed a repository's limit of 10 GB.
+    - if: inputs.arguments != 'test'
+      uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ~/.cache/consul-cluster/parts
-        key: toolchain-${{ hashFiles('tools/toolchain/**', 'tests/areas.toml') }}
+        key: toolchain-${{ hashFiles('tools/toolchain/**', '!**/*.pyc', 'tests/areas.toml') }}
+    - if: inputs.arguments == 'test'
+      uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
+      with:
+        path: ~/.cache/consul-cluster/parts
+        key: toolchain-${{ hashFiles('tools/toolchain/**', '!**/*.pyc', 'tests/areas.toml') }}
     - shell: bash
       run: |
         cache=~/.cache/consul-cluster

@@ -19,7 +19,7 @@ def test_the_api_requires_the_clusters_ca(stack: Stack, consul: Consul, insider:
 @pytest.mark.parametrize("whom", ["consul-0", "consul-client-0"])
 def test_grpc_requires_the_clusters_ca(stack: Stack, consul: Consul, whom: str) -> None:
     def call(scheme: str, ca: str) -> str:
-        # A gRPC port without TLS would answer this too. Call from the agent's own pod: another file tests the network.
+        # A gRPC port without TLS would answer this too. Call from the agent's own pod, where no NetworkPolicy applies.
         url = f"{scheme}://127.0.0.1:8503/any.Service/Method"
         grpc = ["--http2-prior-knowledge", "--header", "content-type: application/grpc", "--data", "", "--include"]
         return consul.run(whom, "curl", "-sS", *grpc, "--cacert", "/dev/stdin", url, stdin=ca, check=False)
