@@ -7,7 +7,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from tests.support.stack import PROJECT_DIR
+from tests.support.releases import copy_working_tree
 from tools import toolchain
 from tools.commands import run
 from tools.toolchain import parts
@@ -70,11 +70,7 @@ class Debian13:
 
     def add_project(self) -> None:
         """Copy the working tree, and the compiled Go parts of `make up`, which do not depend on the distribution."""
-        listed = run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=PROJECT_DIR).stdout
-        for file in listed.splitlines():
-            if (PROJECT_DIR / file).is_file():
-                (self.root / _CHECKOUT / file).parent.mkdir(parents=True, exist_ok=True)
-                shutil.copy2(PROJECT_DIR / file, self.root / _CHECKOUT / file)
+        copy_working_tree(self.root / _CHECKOUT)
         if kubectl := toolchain.users_kubectl():
             shutil.copy(kubectl, self.root / "usr/bin")
         names = [part.name for part in toolchain.cluster_parts() + parts.ENGINE if isinstance(part, GoPart)]

@@ -2,7 +2,6 @@
 
 import ast
 import re
-import shutil
 import subprocess
 import sys
 import sysconfig
@@ -12,6 +11,7 @@ from typing import Any
 import yaml
 from pydantic.alias_generators import to_camel
 
+from tests.support.releases import copy_working_tree
 from tests.support.stack import PROJECT_DIR
 from tools.release import write_version
 
@@ -27,12 +27,7 @@ _INSTALL_SECONDS = 600
 
 def released(folder: Path) -> Path:
     """Return a Git repository with this working tree, in which VERSION was released. An ignored file is missing."""
-    list_files = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
-    listed = subprocess.run(list_files, cwd=PROJECT_DIR, capture_output=True, text=True, check=True).stdout
-    for file in listed.splitlines():
-        if (PROJECT_DIR / file).is_file():  # not deleted in the working tree
-            (folder / file).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(PROJECT_DIR / file, folder / file)
+    copy_working_tree(folder)
     write_version(folder, ADDRESS, VERSION)
     commit = ["-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--quiet", "--message=Release"]
     for command in (["init", "--quiet"], ["add", "."], commit, ["tag", f"v{VERSION}"]):

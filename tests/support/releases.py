@@ -1,5 +1,6 @@
-"""Earlier versions of this program, from the repository's history."""
+"""Copies of this program: the working tree, and earlier versions from the repository's history."""
 
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -9,6 +10,16 @@ from tests.support.stack import PROJECT_DIR
 LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 
 _GIT_SECONDS = 120
+
+
+def copy_working_tree(folder: Path) -> None:
+    """Copy the files that Git does not ignore."""
+    list_files = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
+    listed = subprocess.run(list_files, cwd=PROJECT_DIR, capture_output=True, text=True, check=True).stdout
+    for file in listed.splitlines():
+        if (PROJECT_DIR / file).is_file():  # not deleted in the working tree
+            (folder / file).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy2(PROJECT_DIR / file, folder / file)
 
 
 def extracted(commit: str, folder: Path, repository: Path = PROJECT_DIR) -> Path:
