@@ -270,4 +270,4 @@ def wait_for(what: str, condition: Callable[[], T], seconds: float = 60) -> T:
                 return value
             last = value
         time.sleep(0.5)
-    raise AssertionError(f"no {what} within {seconds} s; last seen: {last}")
+    raise AssertionError(f"waited {seconds} s in vain for {what}; last seen: {last}")
