@@ -5,14 +5,13 @@
 
 import re
 import time
-from contextlib import nullcontext
 from statistics import median
 
 import pytest
 
 from tests.support.applications import watched
 from tests.support.consul import Consul
-from tests.support.faults import FAULTS, SETTLE_SECONDS, Fault, Scene, handed_over
+from tests.support.faults import FAULTS, SETTLE_SECONDS, Fault, Scene, check_hand_over
 from tests.support.load import Load, allowed_gap
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -45,7 +44,9 @@ def test_no_fault_loses_a_write_or_a_lock(
         scene = Scene.now(cluster, stack, consul)
         down = scene.node if fault.hits_node else ""
         with watched(consul, apps, down) as seen, Load(consul, stack.outputs()["caCertificate"]) as load:
-            with handed_over(scene) if fault.hands_over else nullcontext():
+            if fault.hand_over_attempts:
+                check_hand_over(scene, fault.cause, fault.hand_over_attempts)
+            else:
                 fault.cause(scene)
             time.sleep(SETTLE_SECONDS)
             consul.wait_healthy(seconds=180)

@@ -2,13 +2,14 @@
 
 import json
 import time
+import warnings
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import Any, Self
 
 from tests.support.applications import ABSENCE_SECONDS, instances
-from tests.support.consul import Consul, ready, server_names, wait_for
+from tests.support.consul import Consul, client_names, ready, server_names, wait_for
 from tests.support.stack import Stack
 from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -23,8 +24,8 @@ _WRITE_5_MB = """
 # The sessions that depend on the health of a server which is away for more than 30 s.
 _OF_A_DEAD_SERVER = r"consul-\d/(default|ttl)"
 
-# What Raft logs: runFollower and runCandidate in hashicorp/raft's raft.go.
-_LEADER_MISSED, _ELECTED = "heartbeat timeout reached", "election won"
+# Raft's messages: runFollower, runCandidate and leaderLoop in hashicorp/raft's raft.go.
+_LEADER_MISSED, _ELECTED, _TRANSFERRING = "heartbeat timeout reached", "election won", "transfer in progress"
 
 # For a moment after a fault, the cluster still looks healthy.
 SETTLE_SECONDS = 5
@@ -70,7 +71,7 @@ class Scene:
 class Fault:
     """A fault. `goal` is the longest gap between two acknowledged writes, in seconds.
 
-    With `hands_over`, the leader must transfer leadership before it stops.
+    With `hand_over_attempts`, the leader must transfer leadership before it stops: see `check_hand_over`.
     `absence` is how long the catalog may lack an instance; with `hits_node`,
     that on the leader's node does not count. `ends` is a pattern for the locks that may be lost, as AGENT/SESSION.
     `single_goal` replaces `goal` for a single run, if only the median of several runs reaches `goal`.
@@ -79,26 +80,33 @@ class Fault:
     name: str
     goal: float
     cause: Callable[[Scene], object]
-    hands_over: bool = False
+    hand_over_attempts: int = 0
     hits_node: bool = False
     absence: float = ABSENCE_SECONDS
     ends: str = ""
     single_goal: float = 0
 
 
-@contextmanager
-def handed_over(scene: Scene) -> Generator[None]:
-    """Check that the leader, which the block stops, transfers leadership: its successor does not wait for a timeout."""
-    consul = scene.consul
-    known = {server: len(consul.kubectl("logs", server)) for server in server_names(3) - {scene.leader}}
+def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int = 1) -> None:
+    """Stop the leader, and check that it transfers leadership: its successor does not wait for a timeout.
 
-    def log_of_successor() -> str:
-        logs = (consul.kubectl("logs", server)[length:] for server, length in known.items())
-        return next((log.partition(_ELECTED)[0] for log in logs if _ELECTED in log), "")
+    Use a further attempt only if Raft began the transfer and did not finish it. A write through a client shows that.
+    """
+    consul, followers, clients = scene.consul, server_names(3) - {scene.leader}, client_names(3)
+    known = {agent: len(consul.kubectl("logs", agent)) for agent in followers | clients}
 
-    yield
-    log = wait_for("new leader", log_of_successor)
-    assert _LEADER_MISSED not in log, f"{scene.leader} did not hand over:\n{log}"
+    def first_log_with(text: str, agents: set[str]) -> str:
+        logs = (consul.kubectl("logs", agent)[known[agent] :] for agent in agents)
+        return next((log.partition(text)[0] for log in logs if text in log), "")
+
+    stop(scene)
+    log = wait_for("new leader", lambda: first_log_with(_ELECTED, followers))
+    if _LEADER_MISSED in log and attempts > 1 and first_log_with(_TRANSFERRING, clients):
+        warnings.warn(f"{scene.leader} began a hand-over and did not finish it; trying again", stacklevel=2)
+        consul.wait_healthy()
+        check_hand_over(Scene.now(scene.cluster, scene.stack, consul), stop, attempts - 1)
+    else:
+        assert _LEADER_MISSED not in log, f"{scene.leader} did not hand over:\n{log}"
 
 
 def frozen(scene: Scene) -> None:
@@ -258,13 +266,16 @@ def client_deleted(*arguments: str) -> Callable[[Scene], object]:
     return lambda scene: scene.consul.kubectl("delete", "pod", used_client(scene), *arguments)
 
 
+# Raft's transfer may need a new connection, which NetworkPolicies refuse a deleted pod: docs/faults.md.
+FORCED_DELETION = Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), hand_over_attempts=4)
+
 # Faults that can also happen while servers restart: `make soak HOURS=n` causes them during changes.
 ANYTIME = [
-    Fault("leader deleted in order", 0.5, deleted(), hands_over=True),
-    Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), hands_over=True),
+    Fault("leader deleted in order", 0.5, deleted(), hand_over_attempts=1),
+    FORCED_DELETION,
     Fault("leader killed", 2.5, killed),
     Fault("leader out of memory", 2.5, lambda scene: faults.exhaust_memory(*scene.pod)),
-    Fault("leader evicted", 0.5, evicted, hands_over=True),
+    Fault("leader evicted", 0.5, evicted, hand_over_attempts=1),
     Fault("leader frozen for 15 s", 3, frozen),
     Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True),
     Fault("20 % loss at the leader's node for 20 s", 3, lossy, hits_node=True),

@@ -4,7 +4,7 @@ import pytest
 
 from tests.support.certificates import served
 from tests.support.consul import server_names, wait_for
-from tests.support.faults import Scene, handed_over, killed
+from tests.support.faults import FORCED_DELETION, Scene, check_hand_over, killed
 from tests.support.journey import under_load
 from tests.support.load import Load
 from tests.support.mesh import roll_out
@@ -28,17 +28,15 @@ def linearizable(stack, consul):
 def test_a_killed_leader_is_replaced_by_an_election(cluster, stack, consul):
     scene = Scene.now(cluster, stack, consul)
     # This also shows that the check of the next test can fail.
-    with pytest.raises(AssertionError, match="did not hand over"), handed_over(scene):
-        killed(scene)
+    with pytest.raises(AssertionError, match=f"{scene.leader} did not hand over"):
+        check_hand_over(scene, killed, FORCED_DELETION.hand_over_attempts)
     wait_for("restart", lambda: consul.restarts()[scene.leader])
     consul.wait_healthy()
 
 
 @pytest.mark.usefixtures("linearizable")
 def test_a_leader_that_is_deleted_by_force_hands_over(cluster, stack, consul):
-    scene = Scene.now(cluster, stack, consul)
-    with handed_over(scene):
-        consul.kubectl("delete", "pod", scene.leader, "--force", "--grace-period=0")
+    check_hand_over(Scene.now(cluster, stack, consul), FORCED_DELETION.cause, FORCED_DELETION.hand_over_attempts)
     consul.wait_healthy()
 
 
