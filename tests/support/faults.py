@@ -92,15 +92,17 @@ def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int
 
     Use a further attempt only if Raft began the transfer and did not finish it. A write through a client shows that.
     """
-    consul, followers, clients = scene.consul, server_names(3) - {scene.leader}, client_names(3)
-    known = {agent: len(consul.kubectl("logs", agent)) for agent in followers | clients}
+    consul, clients = scene.consul, sorted(client_names(3))
+    # Without a hand-over, the stopped leader can be back in time to win. It comes last: it may have no log for a while.
+    servers = [*server_names(3) - {scene.leader}, scene.leader]
+    known = {agent: consul.kubectl("logs", agent) for agent in servers + clients}
 
-    def first_log_with(text: str, agents: set[str]) -> str:
-        logs = (consul.kubectl("logs", agent)[known[agent] :] for agent in agents)
-        return next((log.partition(text)[0] for log in logs if text in log), "")
+    def first_log_with(text: str, agents: list[str]) -> str:
+        logs = (consul.kubectl("logs", agent).removeprefix(known[agent]) for agent in agents)
+        return next((log.partition(text)[0] + text for log in logs if text in log), "")
 
     stop(scene)
-    log = wait_for("new leader", lambda: first_log_with(_ELECTED, followers))
+    log = wait_for("a new leader", lambda: first_log_with(_ELECTED, servers))
     if _LEADER_MISSED in log and attempts > 1 and first_log_with(_TRANSFERRING, clients):
         warnings.warn(f"{scene.leader} began a hand-over and did not finish it; trying again", stacklevel=2)
         consul.wait_healthy()
