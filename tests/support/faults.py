@@ -87,7 +87,7 @@ class Fault:
     single_goal: float = 0
 
 
-def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int = 1) -> None:
+def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int) -> None:
     """Stop the leader, and check that it transfers leadership: its successor does not wait for a timeout.
 
     Use a further attempt only if Raft began the transfer and did not finish it. A write through a client shows that.

@@ -5,6 +5,7 @@ import subprocess
 from pathlib import Path
 
 from tests.support.stack import PROJECT_DIR
+from tools.commands import run
 
 # The version from which the journey upgrades.
 LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
@@ -14,8 +15,7 @@ _GIT_SECONDS = 120
 
 def copy_working_tree(folder: Path) -> None:
     """Copy the files that Git does not ignore."""
-    list_files = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
-    listed = subprocess.run(list_files, cwd=PROJECT_DIR, capture_output=True, text=True, check=True).stdout
+    listed = run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=PROJECT_DIR).stdout
     for file in listed.splitlines():
         if (PROJECT_DIR / file).is_file():  # not deleted in the working tree
             (folder / file).parent.mkdir(parents=True, exist_ok=True)
