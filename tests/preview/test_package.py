@@ -23,6 +23,7 @@ from tests.support.installed_package import (
     write_project,
 )
 from tests.support.manifests import planned
+from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR, Stack
 
 Installed = Callable[[str], Path]
@@ -91,9 +92,7 @@ def test_the_wheel_has_the_tracked_files_and_one_command(wheel: Path) -> None:
     with ZipFile(wheel) as archive:
         files = {name for name in archive.namelist() if not name.startswith("consul_cluster-")}
         commands = archive.read(f"consul_cluster-{VERSION}.dist-info/entry_points.txt").decode()
-    list_files = ["git", "ls-files", "--cached", "--others", "--exclude-standard", "consul_cluster"]
-    listed = subprocess.run(list_files, cwd=PROJECT_DIR / "components", capture_output=True, text=True, check=True)
-    assert files == {file for file in listed.stdout.splitlines() if (PROJECT_DIR / "components" / file).exists()}
+    assert files == {*working_tree("consul_cluster", PROJECT_DIR / "components")}
     assert re.findall(r"^\S+", commands, re.MULTILINE) == ["[console_scripts]", "consul-cluster"]
 
 

@@ -11,19 +11,11 @@ import yaml
 
 from consul_cluster.settings import Settings
 from tests.support.environment import clean_environment
+from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR
 from tools.bench.figures import Figure
 
-PAGES = sorted(
-    PROJECT_DIR / name
-    for name in subprocess.run(
-        ["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.md"],
-        cwd=PROJECT_DIR,
-        capture_output=True,
-        text=True,
-        check=True,
-    ).stdout.splitlines()
-)
+PAGES = sorted(PROJECT_DIR / name for name in working_tree("*.md"))
 README = (PROJECT_DIR / "README.md").read_text()
 
 MOST_LINES_OF_README = 200

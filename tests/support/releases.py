@@ -13,13 +13,17 @@ LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 _GIT_SECONDS = 120
 
 
+def working_tree(pattern: str = ".", folder: Path = PROJECT_DIR) -> list[str]:
+    """Return the files that match a Git pathspec and are neither ignored nor deleted, relative to `folder`."""
+    listed = run(["git", "ls-files", "--cached", "--others", "--exclude-standard", pattern], cwd=folder).stdout
+    return [file for file in listed.splitlines() if (folder / file).is_file()]
+
+
 def copy_working_tree(folder: Path) -> None:
     """Copy the files that Git does not ignore."""
-    listed = run(["git", "ls-files", "--cached", "--others", "--exclude-standard"], cwd=PROJECT_DIR).stdout
-    for file in listed.splitlines():
-        if (PROJECT_DIR / file).is_file():  # not deleted in the working tree
-            (folder / file).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(PROJECT_DIR / file, folder / file)
+    for file in working_tree():
+        (folder / file).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy2(PROJECT_DIR / file, folder / file)
 
 
 def extracted(commit: str, folder: Path, repository: Path = PROJECT_DIR) -> Path:
