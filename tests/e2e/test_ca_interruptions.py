@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.support.certificates import issuers
 from tests.support.consul import Consul, wait_for
 from tests.support.load import Load, judge
@@ -9,6 +11,7 @@ from tests.support.operations import consul_cluster, generations, killed, rotate
 from tests.support.stack import Stack
 
 
+@pytest.mark.timeout(1800)
 def test_a_rotation_that_is_killed_before_and_in_each_step_goes_on(stack: Stack, consul: Consul) -> None:
     def version(kind: str, name: str, field: str) -> str:
         return consul.kubectl("get", kind, name, "--output", f"jsonpath={{.metadata.{field}}}")

@@ -165,6 +165,7 @@ FAULTS: dict[str, Callable[[Scene], object]] = {
 }
 
 
+@pytest.mark.timeout(1800)  # the servers are away for 600 s
 @pytest.mark.parametrize("fault", FAULTS)
 def test_no_call_fails(fault: str, cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
     with no_call_fails(mesh):
