@@ -148,8 +148,13 @@ def servers_away(scene: Scene) -> None:
     time.sleep(120)
 
 
+def upgraded(scene: Scene) -> None:
+    assert scene.settings["image"] != toolchain.CONSUL_IMAGE
+    scene.update(image=toolchain.CONSUL_IMAGE)
+
+
 FAULTS: dict[str, Callable[[Scene], object]] = {
-    "upgrade of Consul": lambda scene: scene.update(image=toolchain.CONSUL_IMAGE),
+    "upgrade of Consul": upgraded,
     "caller's client killed": lambda scene: killed(scene, *callers_clients(scene)),
     "caller's client frozen": client_frozen,
     "sidecars that register killed": registration_killed,

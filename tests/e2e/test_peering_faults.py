@@ -107,6 +107,11 @@ def mesh_ca_rotated(pair: Pair) -> None:
     killed(pair.east)
 
 
+def upgraded(site: Site) -> None:
+    assert site.stack.settings["image"] != toolchain.CONSUL_IMAGE
+    site.update(image=toolchain.CONSUL_IMAGE)
+
+
 def restored(site: Site) -> None:
     snapshot(site, "peered")
     restore(site, "peered")
@@ -121,7 +126,7 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
     "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), RESTART_SECONDS),
     "leader killed": (lambda pair: killed(pair.east), RESTART_SECONDS),
     "leader frozen": (lambda pair: frozen(pair.east), ELECTIONS_SECONDS),
-    "upgrade of one side": (lambda pair: pair.changing.update(image=toolchain.CONSUL_IMAGE), ELECTIONS_SECONDS),
+    "upgrade of one side": (lambda pair: upgraded(pair.changing), ELECTIONS_SECONDS),
     "rotation of the certificates": (rotated("certificates"), UNAFFECTED_SECONDS),
     "rotation of the gossip key": (rotated("gossip"), UNAFFECTED_SECONDS),
     "rotation of the CA": (rotated("ca"), UNAFFECTED_SECONDS),
