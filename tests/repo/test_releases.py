@@ -29,6 +29,13 @@ def test_a_shallow_clone_fetches_the_commit(clone, tmp_path):
     assert (folder / "version").read_text() == "old"
 
 
+def test_a_full_clone_stays_full(clone, tmp_path):
+    git(clone, "fetch", "--unshallow")
+    git(tmp_path, "commit", "--allow-empty", "--message", "newest")
+    extracted(git(tmp_path, "rev-parse", "HEAD"), tmp_path / "newest", clone)
+    assert git(clone, "rev-parse", "--is-shallow-repository") == "false"
+
+
 def test_a_commit_that_cannot_be_fetched_is_named(clone, tmp_path):
     commit = git(tmp_path, "rev-parse", "HEAD^")
     git(clone, "remote", "remove", "origin")

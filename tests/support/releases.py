@@ -7,7 +7,7 @@ from pathlib import Path
 from tests.support.stack import PROJECT_DIR
 from tools.commands import run
 
-# The version from which the journey upgrades.
+# The version from which the journey upgrades: the last release, or a later commit of main.
 LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 
 _GIT_SECONDS = 120
@@ -34,7 +34,8 @@ def extracted(commit: str, folder: Path, repository: Path = PROJECT_DIR) -> Path
         return subprocess.run(command, cwd=repository, capture_output=True, check=check, timeout=_GIT_SECONDS)
 
     if git("cat-file", "-e", commit).returncode:
-        fetched = git("fetch", "--depth=1", "origin", commit)
+        shallow = git("rev-parse", "--is-shallow-repository").stdout.strip() == b"true"
+        fetched = git("fetch", *(["--depth=1"] if shallow else []), "origin", commit)
         assert fetched.returncode == 0, (
             f"This clone lacks the commit {commit}, from which the test upgrades, and cannot fetch it from origin."
             f" Run `git fetch REPOSITORY {commit}` with a repository that has it.\n{fetched.stderr.decode()}"
