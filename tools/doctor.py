@@ -57,8 +57,9 @@ def checks(own_cluster: bool, kind: bool = False) -> Iterator[Check]:
         return
     yield "Go", _go
     yield "packages", _apt
+    yield "root and programs", _host
     yield "kernel modules", _modules
-    yield "root and kernel", _host
+    yield "kernel", _kernel
     yield "cgroups", _cgroups
     running = _runs_a_cluster()
     if not running:
@@ -123,6 +124,11 @@ def _apt() -> str:
 
 
 def _host() -> str:
+    check_host()
+    return "found"
+
+
+def _kernel() -> str:
     """Create the namespaces, devices and mounts of a node, which disappear with the process."""
     check_host()
     command = ["unshare", "--mount", "--uts", "--ipc", "--pid", "--net", "--fork", "sh", "-e", "-c", _CREATE_NODE]
@@ -131,6 +137,7 @@ def _host() -> str:
 
 
 def _cgroups() -> str:
+    check_host()
     check_usable()
     return "version 2" if is_version_2() else "version 1"
 
@@ -187,7 +194,7 @@ def main() -> int:
         try:
             found = check()
         except (ToolError, OSError) as error:
-            if str(error) not in missing:  # without Go, the parts cannot be found either
+            if str(error) not in missing:  # several checks need Go, or root
                 print(f"✗ {name}: {error}", file=sys.stderr)
             missing.add(str(error))
         else:

@@ -37,6 +37,17 @@ def test_everything_that_is_missing_is_named_with_what_to_do(tmp_path: Path) -> 
     assert "Traceback" not in result.stderr
 
 
+def test_a_user_who_forgot_sudo_is_told_only_that(monkeypatch, capsys):
+    monkeypatch.setattr("os.geteuid", lambda: 1000)
+    monkeypatch.setattr("os.access", lambda path, mode, **_: not str(path).startswith("/sys"))
+    monkeypatch.setattr("sys.argv", ["doctor", "--quiet"])
+    assert doctor.main() == 1
+    printed = capsys.readouterr().err
+    assert printed.count("need root") == 1
+    assert "✗ root and programs: Namespaces and mounts need root" in printed
+    assert "cgroups" not in printed
+
+
 def test_an_own_cluster_needs_no_local_kubernetes(tmp_path: Path) -> None:
     for name in ("pulumi", "pulumi-language-python", "kubectl"):
         program = tmp_path / name
