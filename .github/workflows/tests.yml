@@ -70,7 +70,10 @@ jobs:
       - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
         with:
           pulumi-version: 3.280.0
-      # The runner has kind and kubectl.
+      # The runner has Go and kubectl. The version of kind decides that of Kubernetes.
+      - run: |
+          GOBIN="$RUNNER_TEMP/bin" go install -C tools/toolchain/go/kind sigs.k8s.io/kind
+          echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
       - run: make up CLUSTER=kind
       - run: |
           environment=$(make -s env CLUSTER=kind)

@@ -61,6 +61,8 @@ def test_a_release_waits_for_every_area(tmp_path: Path) -> None:
     subprocess.run(["bash", "-c", listing], cwd=PROJECT, env=os.environ | {"GITHUB_OUTPUT": output}, check=True)
     assert json.loads(output.read_text().removeprefix("areas=")) == [*AREAS]
     assert tests["area"]["steps"][-1]["with"] == {"arguments": "e2e AREA=${{ matrix.area }}"}
+    recipe = (PROJECT / "Makefile").read_text().partition("\ntest: ")[2].splitlines()[1]
+    assert [each["area"] for each in tests["area"]["strategy"]["matrix"]["exclude"]] == recipe.split()[1:]
 
 
 def test_every_pulumi_command_uses_the_policy_pack_of_make_preview() -> None:
