@@ -161,7 +161,7 @@ python:
 .PHONY: packages
 packages: $(INSTALLED_FOR_TESTS) ## Install the Python packages, those for tests included
 
-# Tests also need the last version of Consul. Built beside Consul, it takes a third of the time.
+# `make soak` also needs the previous version of Consul. Built beside Consul, it takes a third of the time.
 soak: WITH := consul-previous-image
 
 .PHONY: tools

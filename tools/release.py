@@ -18,7 +18,9 @@ _WITH_ADDRESS = ("pyproject.toml", "README.md", "components/README.md", "docs/*.
 """The files that name this repository and its last release."""
 
 _FROM_A_RELEASE = {
-    "pip install .    # in this clone": 'pip install "consul-cluster @ git+https://{address}@v{version}"',
+    "pip install .    # in the root folder of this clone": (
+        'pip install "consul-cluster @ git+https://{address}@v{version}"'
+    ),
     'pulumi package add "$plugin"': "pulumi package add {address}/plugin@v{version}",
 }
 """Commands that work in a clone without tags, and what the first release writes in their place."""

@@ -18,7 +18,6 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 EXAMPLES = PROJECT_DIR / "examples" / "mesh"
 
-
 CURL = ("curl", "--silent", "--show-error", "--max-time", "3")
 
 # The Deployments that `caller` calls, by its ports. The protocol of the second is HTTP.

@@ -1,4 +1,4 @@
-"""NetworkPolicies: which callers can open which ports, and which cannot."""
+"""What other pods reach: the ports that NetworkPolicies allow, DNS, and the metrics."""
 
 import json
 from collections.abc import Iterable, Iterator

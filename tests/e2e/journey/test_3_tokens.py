@@ -10,7 +10,6 @@ from tests.support.stack import Stack
 
 PODS = ["consul-0", "consul-client-0"]
 
-
 ANONYMOUS = "unset CONSUL_HTTP_TOKEN_FILE; "
 
 
