@@ -18,7 +18,7 @@ def test_the_readmes_program_creates_a_production_cluster_under_the_policies(clu
     consul = Consul(cluster.kubeconfig, "consul", stack.outputs()["managementToken"])
     consul.wait_healthy()
     assert consul.objects("ingresses") == []
-    assert "preview failed" in stack.pulumi("destroy", "--yes", check=False).stdout
+    assert "because it is protected" in stack.pulumi("destroy", "--yes", check=False).stdout
     consul.kubectl("delete", "namespace", consul.namespace, "--wait=false")
 
 
