@@ -45,9 +45,12 @@ def tls_volume(secret: pulumi.Output[str], files: Mapping[str, str] | None = Non
     }
 
 
-def gossip_volume(secret: str) -> VolumeArgsDict:
+def gossip_volume(secret: str, optional: bool = False) -> VolumeArgsDict:
     """Return a volume with the gossip keys, which are in the Secret with this name."""
-    return {"name": GOSSIP_MOUNT["name"], "secret": {"secret_name": secret, "default_mode": FILE_MODE}}
+    source: SecretVolumeSourceArgsDict = {"secret_name": secret, "default_mode": FILE_MODE}
+    if optional:
+        source["optional"] = True
+    return {"name": GOSSIP_MOUNT["name"], "secret": source}
 
 
 def token_volumes(acl: Acl | None, role: str, *keys: str) -> list[VolumeArgsDict]:

@@ -6,10 +6,10 @@ from pulumi_kubernetes.batch.v1 import Job
 from consul_cluster import agents
 from consul_cluster.agents.additions import extra_mounts, extra_volumes
 from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.agents.mounts import CONFIG_MOUNT, MANAGEMENT_MOUNT, management_volume
+from consul_cluster.agents.mounts import CONFIG_MOUNT, GOSSIP_MOUNT, MANAGEMENT_MOUNT, gossip_volume, management_volume
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import CONFIG_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, election_seconds
+from consul_cluster.consul.agent_config import CONFIG_DIR, KEYRING, MANAGEMENT_DIR, RELOAD_MINUTES, election_seconds
 from consul_cluster.image_references import oldest_source, tag_version
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job
@@ -62,6 +62,7 @@ def create_preflight(
             "EVERY_SERVER": " ".join(naming.server_pods(MOST_SERVERS)),
             "REVISION": revision,
             "GOSSIP_FINGERPRINTS": keys.gossip_fingerprints,
+            "KEYRING": KEYRING,
             "RELOAD_TIMEOUT": str(RELOAD_MINUTES * 60),
             "ELECTION_SECONDS": str(election_seconds(settings)),
             "OLDEST_SOURCE": ".".join(map(str, oldest_source(tag_version(settings.image)))),
@@ -78,11 +79,14 @@ def create_preflight(
         # If a Secret or a ConfigMap of extra_volumes is missing, this Job does not start, instead of a server.
         volumes=[
             {"name": CONFIG_MOUNT["name"], "config_map": {"name": files.config.metadata.name}},
+            # The first update creates this Secret after the check.
+            gossip_volume(files.gossip_secret, optional=True),
             *management_volumes,
             *extra_volumes(settings),
         ],
         mounts=[
             CONFIG_MOUNT,
+            GOSSIP_MOUNT,
             *management_mounts,
             *extra_mounts(settings),
         ],

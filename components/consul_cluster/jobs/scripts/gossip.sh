@@ -23,6 +23,13 @@ look_at_keys() {
 }
 counted() { printf %s "$said" | sed "s/.*\"$1\":{\([^}]*\)}.*/\1/" | tr -d '"' | tr , ' '; }
 
+# Set $wanted to the keys in the file $KEYRING, the primary key first. Succeed if they have the fingerprints $GOSSIP_FINGERPRINTS.
+file_has_declared_keys() {
+    [ -e "$KEYRING" ] || return 1
+    wanted=$(tr -d '[]" ' <"$KEYRING" | tr , ' ')
+    [ "$(echo $(for key in $wanted; do fingerprint "$key"; done))" = "$GOSSIP_FINGERPRINTS" ]
+}
+
 # `among TEXT TEXT…`: succeed if the first text is one of the others.
 among() {
     sought=$1

@@ -134,7 +134,10 @@ while :; do
     sleep 1
 done
 
-[ -z "$member" ] || check_gossip || exit 1
+# A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
+if [ "$repairs" != 3 ] || ! file_has_declared_keys; then
+    [ -z "$member" ] || check_gossip || exit 1
+fi
 if [ -n "$member" ] && elected; then
     check_version || exit 1
     [ -n "$(leaving "$found")" ] && seconds=$STABILIZATION || seconds=10

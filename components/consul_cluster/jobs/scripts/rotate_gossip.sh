@@ -3,11 +3,9 @@
 # messages of every other at each step: install a key before any member uses it, and remove a key after no member uses it.
 # gossip.sh comes before this file.
 rotate() {
-    wanted=$(tr -d '[]" ' <"$KEYRING" | tr , ' ')
-    primary=${wanted%% *}
-    fingerprints=$(for key in $wanted; do fingerprint "$key"; done)
     # The kubelet may take some time to notice that the Secret has changed.
-    [ "$(echo $fingerprints)" = "$GOSSIP_FINGERPRINTS" ] || { echo "$KEYRING does not have the declared keys yet"; return; }
+    file_has_declared_keys || { echo "$KEYRING does not have the declared keys yet"; return; }
+    primary=${wanted%% *}
     look_at_keys || { echo "$said"; return; }
     asked=$(agents) || { echo "$asked"; return; }
     away=$(away)

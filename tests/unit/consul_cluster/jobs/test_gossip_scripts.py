@@ -202,6 +202,12 @@ def test_keys_change_only_while_the_agents_outside_kubernetes_are_alive(tmp_path
     assert "Start them, or remove them from outsideAgents: vm-1" in said
 
 
+def test_a_missing_file_does_not_have_the_declared_keys(tmp_path):
+    members(tmp_path, [ONE])
+    assert run(tmp_path, f"{CHECK}file_has_declared_keys", [ONE]) == (0, "")
+    assert run(tmp_path, f'{CHECK}KEYRING="$KEYRING.missing"; file_has_declared_keys', [ONE]) == (1, "")
+
+
 def test_a_file_that_is_not_up_to_date_is_not_used(tmp_path: Path) -> None:
     members(tmp_path, [ONE], [ONE])
     code, said = run(tmp_path, ROTATE + UNTIL_ROTATED, [ONE], fingerprints=f"{fingerprint(ONE)} {fingerprint(TWO)}")

@@ -14,7 +14,7 @@ from tests.support.autopilot import AUTOPILOT_HEADER, autopilot_server, raft_id
 from tests.support.scripts import fake_clock, write_program
 
 # The agents are ready for the declared keys, and the servers for the declared version.
-READY = "check_gossip() { :; }\ncheck_version() { :; }\n"
+READY = "check_gossip() { :; }\ncheck_version() { :; }\nfile_has_declared_keys() { :; }\n"
 SCRIPT = READY + read_script(
     agents.SCRIPTS / "servers.sh",
     *(SCRIPTS / name for name in ("expired.sh", "unready_servers.sh", "preflight.sh")),
@@ -158,6 +158,13 @@ def test_agents_that_are_not_ready_for_the_declaration_are_not_updated(
     code, said, calls = preflight(tmp_path)
     assert (code, calls) == (1, [])
     assert said.splitlines()[-1] == "no"
+
+
+@pytest.mark.parametrize(("keys_stay", "code"), [("true", 0), ("false", 1)])
+def test_a_crashing_member_blocks_its_repair_only_if_the_gossip_keys_change(tmp_path, monkeypatch, keys_stay, code):
+    script = SCRIPT.replace("check_gossip() { :; }", "check_gossip() { false; }")
+    monkeypatch.setattr(f"{__name__}.SCRIPT", script.replace("_keys() { :; }", f"_keys() {{ {keys_stay}; }}"))
+    assert preflight(tmp_path, dead=[2], crashing=[2])[0] == code
 
 
 def test_a_whole_cluster_may_be_updated(tmp_path: Path) -> None:
