@@ -82,10 +82,11 @@ def test_one_update_replaces_nothing_and_loses_nothing(
 
 
 def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalKubernetes, tmp_path: Path) -> None:
-    add_growing_volumes(cluster, PRODUCTION["storageClass"], 512)
+    # Its own volumes: those of another test keep their data, and no new claim gets them.
+    add_growing_volumes(cluster, "package", 512)
     before = extracted(NOT_INSTALLABLE, tmp_path / "before")
     stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
-    stack.configure(PRODUCTION)
+    stack.configure(PRODUCTION | {"storageClass": "package"})
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
