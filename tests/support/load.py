@@ -13,6 +13,7 @@ from dataclasses import asdict, dataclass, replace
 from functools import partial
 from http.client import HTTPException, HTTPSConnection
 from itertools import pairwise
+from math import inf
 from threading import Event, Thread
 from types import TracebackType
 from typing import Self
@@ -28,6 +29,9 @@ _TIMEOUT_SECONDS = 1.5
 # A worker tries another client if a new connection takes longer. While a client's pod restarts, `kubectl port-forward`
 # accepts connections that nobody answers, and all workers would wait for this client.
 _CONNECT_SECONDS = 0.3
+
+# After a power failure, `kubectl port-forward` can keep running and reach nothing. It is replaced after this time.
+_FAILING_SECONDS = 5
 
 # Each worker pauses this long after a call: about 100 calls a second in all.
 _PAUSE_SECONDS = 0.03
@@ -201,7 +205,8 @@ class Load:
         self, clients: Sequence["Forward"], connections: dict[int, HTTPSConnection]
     ) -> HTTPSConnection | None:
         """Return an open connection to the first of the clients that takes one."""
-        for port in (client.port for client in clients):
+        for client in clients:
+            port = client.port
             connection = connections.setdefault(
                 port, HTTPSConnection("localhost", port, timeout=_CONNECT_SECONDS, context=self._trust)
             )
@@ -210,7 +215,9 @@ class Load:
                     _connect(connection)
             except OSError:
                 connection.close()
+                client.failed()
             else:
+                client.worked()
                 return connection
         return None
 
@@ -236,6 +243,7 @@ class Forward:
         self._stop = Event()
         self._process: subprocess.Popen[str] | None = None
         self._thread = Thread(target=self._keep, daemon=True)
+        self._failing_since = inf
 
     def __enter__(self) -> Self:
         self._thread.start()
@@ -247,12 +255,23 @@ class Forward:
             self._process.terminate()
         self._thread.join()
 
+    def worked(self) -> None:
+        """Note that a connection has reached the agent."""
+        self._failing_since = inf
+
+    def failed(self) -> None:
+        """Note that a connection has not reached the agent, and replace a kubectl with which all fail."""
+        self._failing_since = min(self._failing_since, time.monotonic())
+        if self._process and time.monotonic() - self._failing_since > _FAILING_SECONDS:
+            self._failing_since = inf
+            self._process.terminate()
+
     def _keep(self) -> None:
         command = [toolchain.binary("kubectl"), "--kubeconfig", str(self._consul.kubeconfig)]
         command += ["--namespace", self._consul.namespace, "port-forward", self._client, ":8501"]
         while not self._stop.wait(0.2):
             with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True) as process:
-                self._process = process
+                self._process, self._failing_since = process, inf
                 if self._stop.is_set():
                     process.terminate()
                 assert process.stdout
