@@ -12,7 +12,7 @@ from typing import Any
 from tools.devcluster.gateway import INGRESS_NODE
 from tools.devcluster.loaded_images import CERT_MANAGER, COREDNS, INGRESS, NETWORK_POLICIES, PROVISIONER
 from tools.devcluster.network import POLICY_QUEUE
-from tools.devcluster.plan import Network, Node
+from tools.devcluster.plan import API_PORT, Network, Node
 from tools.devcluster.state import Record
 
 Manifest = dict[str, Any]
@@ -87,7 +87,7 @@ def without_upstream(corefile: str, domain: str) -> str:
     return corefile + _NO_SUCH_NAME
 
 
-def network_policies() -> list[Manifest]:
+def network_policies(network: Network) -> list[Manifest]:
     """Return the NetworkPolicy enforcer of each node. It decides about the packets in the node's queue (network.py).
 
     The enforcer gets a node name that does not exist. With the real one, it would rewrite its nftables rules whenever a
@@ -109,6 +109,11 @@ def network_policies() -> list[Manifest]:
                 "name": "enforcer",
                 "image": NETWORK_POLICIES.reference,
                 "args": [f"--hostname-override={_NO_NODE}", f"--nfqueue-id={POLICY_QUEUE}"],
+                # Not the Service: after a power failure, it starts before kube-proxy, and would wait for 30 s.
+                "env": [
+                    {"name": "KUBERNETES_SERVICE_HOST", "value": str(network.control_plane)},
+                    {"name": "KUBERNETES_SERVICE_PORT", "value": str(API_PORT)},
+                ],
                 "securityContext": {"capabilities": {"add": ["NET_ADMIN"]}},
                 # On a busy machine, the enforcer sometimes fails to open the queue, and keeps running without it.
                 "startupProbe": {

@@ -162,7 +162,8 @@ class Startup:
     def _apply_addons(self, kubeadm: Kubeadm) -> None:
         record = self.fleet.record
         dns, ingress = addons.dns(kubeadm.coredns_manifest(), record), addons.ingress(record.network)
-        self.kubectl.apply(addons.in_order([*addons.access(), *dns, *addons.network_policies(), *ingress]))
+        enforcer = addons.network_policies(record.network)
+        self.kubectl.apply(addons.in_order([*addons.access(), *dns, *enforcer, *ingress]))
 
     def _await(self, what: str, missing: Callable[[], str | None], limit: float, step: Step) -> None:
         def look() -> str | None:
