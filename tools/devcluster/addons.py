@@ -74,6 +74,7 @@ def dns(kubeadm_manifest: Iterable[Manifest], record: Record) -> list[Manifest]:
             affinity["requiredDuringSchedulingIgnoredDuringExecution"] = [preferred["podAffinityTerm"]]
             (container,) = pod["containers"]
             container["image"] = COREDNS.reference
+            container["env"] = _api_server(record.network)
             container["readinessProbe"]["periodSeconds"] = 1
     return manifests
 
@@ -109,11 +110,7 @@ def network_policies(network: Network) -> list[Manifest]:
                 "name": "enforcer",
                 "image": NETWORK_POLICIES.reference,
                 "args": [f"--hostname-override={_NO_NODE}", f"--nfqueue-id={POLICY_QUEUE}"],
-                # Not the Service: after a power failure, it starts before kube-proxy, and would wait for 30 s.
-                "env": [
-                    {"name": "KUBERNETES_SERVICE_HOST", "value": str(network.control_plane)},
-                    {"name": "KUBERNETES_SERVICE_PORT", "value": str(API_PORT)},
-                ],
+                "env": _api_server(network),
                 "securityContext": {"capabilities": {"add": ["NET_ADMIN"]}},
                 # On a busy machine, the enforcer sometimes fails to open the queue, and keeps running without it.
                 "startupProbe": {
@@ -156,6 +153,7 @@ def ingress(network: Network) -> list[Manifest]:
                 "name": "controller",
                 "image": INGRESS.reference,
                 "args": [f"--class={INGRESS_CLASS}", "--address=localhost", "--http=:8000", "--https=:8443"],
+                "env": _api_server(network),
                 "ports": ports,
                 # It listens after it has read all Ingresses.
                 "readinessProbe": {"tcpSocket": {"port": "https"}, "periodSeconds": 1},
@@ -283,6 +281,17 @@ def cert_manager() -> list[Manifest]:
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": namespace}},
         *_identity(name, namespace, rules),
         _workload("Deployment", name, namespace, pod),
+    ]
+
+
+def _api_server(network: Network) -> list[Manifest]:
+    """Return the variables with which a container calls the API server at its own address, and not at its Service.
+
+    After a power failure, the container may start before kube-proxy. Its first call to a Service then hangs for 30 s.
+    """
+    return [
+        {"name": "KUBERNETES_SERVICE_HOST", "value": str(network.control_plane)},
+        {"name": "KUBERNETES_SERVICE_PORT", "value": str(API_PORT)},
     ]
 
 
