@@ -167,6 +167,9 @@ class Stack:
             )
             try:
                 yield update
+            except Exception as error:
+                error.add_note(f"The update has printed:\n{self.update_log.read_text()}")
+                raise
             finally:
                 update.send_signal(signal.SIGINT)
                 update.wait(timeout=120)
