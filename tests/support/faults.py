@@ -95,7 +95,7 @@ def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int
     consul, clients = scene.consul, sorted(client_names(3))
     # Without a hand-over, the stopped leader can be back in time to win. It comes last: it may have no log for a while.
     servers = [*server_names(3) - {scene.leader}, scene.leader]
-    known = {agent: consul.kubectl("logs", agent) for agent in servers + clients}
+    known = {agent: consul.kubectl("logs", agent) for agent in (servers + clients if attempts > 1 else servers)}
 
     def first_log_with(text: str, agents: list[str]) -> str:
         logs = (consul.kubectl("logs", agent).removeprefix(known[agent]) for agent in agents)
