@@ -68,7 +68,9 @@ def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
         "disable_update_check": True,
     }
     (folder / "agent.json").write_text(json.dumps(config | stanzas))
-    command = [toolchain.binary("consul"), "agent", "-dev", f"-config-file={folder / 'agent.json'}"]
+    # With -dev, Consul saves nothing, and indents its answers.
+    mode = ["-server", "-bootstrap", "-bind=127.0.0.1"] if "data_dir" in stanzas else ["-dev"]
+    command = [toolchain.binary("consul"), "agent", *mode, f"-config-file={folder / 'agent.json'}"]
     api = httpx.Client(base_url=f"http://127.0.0.1:{ports['http']}/v1/", headers={"X-Consul-Token": TOKEN})
 
     def is_ready() -> bool:

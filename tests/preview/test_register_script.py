@@ -1,0 +1,63 @@
+"""The sidecar's script, in the shell of Consul's image, against a real Consul."""
+
+import os
+import signal
+import subprocess
+from collections.abc import Generator
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import httpx
+
+from consul_cluster.applications.sidecar import SCRIPTS, awk_program
+from consul_cluster.kubernetes.scripts import read_script
+from tests.support.consul import wait_for
+from tests.support.dev_agent import TOKEN, DevAgent, dev_agent
+
+POD = {"POD_NAME": "web", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
+# The instance starts healthy. Consul first runs its check at a random time within the interval: here, after the test.
+SCRIPT = read_script(SCRIPTS / "register.sh").replace("STATUS=critical", "STATUS=passing", 1)
+DEFINITION = awk_program("definition.awk").replace(r"\"Interval\":\"2s\"", r"\"Interval\":\"87600h\"")
+
+
+@contextmanager
+def in_background(command: list[str | Path], **options) -> Generator[subprocess.Popen[bytes]]:
+    with subprocess.Popen(command, start_new_session=True, **options) as process:
+        try:
+            yield process
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+
+
+@contextmanager
+def sidecar(agent: DevAgent) -> Generator[subprocess.Popen[bytes]]:
+    """Run the script, with the files that it gets from Kubernetes and from its login."""
+    files = {"clients": "127.0.0.1\n", "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
+    for name, text in files.items():
+        (agent.folder / name).write_text(text)
+    command = [agent.shell, "-c", SCRIPT, "sidecar", DEFINITION]
+    environment = agent.environment | POD | {"CLIENT_URL": agent.environment["CONSUL_HTTP_ADDR"]}
+    with (
+        (agent.folder / "log").open("w") as log,
+        in_background(command, env=environment, cwd=agent.folder, stdout=log) as process,
+    ):
+        yield process
+
+
+def status(agent: DevAgent) -> str | None:
+    with suppress(httpx.TransportError, ValueError):
+        return agent.api.get("agent/health/service/id/web-1").json()["AggregatedStatus"]
+
+
+def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_crashed(tmp_path: Path) -> None:
+    stanzas = {"data_dir": str(tmp_path / "data"), "performance": {"raft_multiplier": 1}}
+    with dev_agent(tmp_path, **stanzas) as agent, sidecar(agent) as script:
+        wait_for("registration", lambda: ": passing" in (tmp_path / "log").read_text())
+        # The client is back between two of the sidecar's calls.
+        script.send_signal(signal.SIGSTOP)
+        agent.process.kill()
+        agent.process.wait()
+        with in_background(agent.process.args, stdout=subprocess.DEVNULL):
+            assert wait_for("instance", lambda: status(agent)) == "critical"
+            script.send_signal(signal.SIGCONT)
+            wait_for("healthy instance", lambda: status(agent) == "passing", 20)
