@@ -20,6 +20,7 @@ def recover(stack: Stack, consul: Consul, lost: Sequence[str], servers: int) -> 
     """Lose the data of most servers, recover the cluster, and check that it has what the survivors had."""
     for number in range(20):
         consul.consul("kv", "put", f"known/{number}", "kept")
+    consul.consul("intention", "create", "-replace", "-deny", "web", "known")
     assert "needs no recovery" in consul_cluster(stack, "recover", stack.name, "--yes", check=False)
     survivor = min(server_names(servers) - {*lost})
 
@@ -43,6 +44,7 @@ def recover(stack: Stack, consul: Consul, lost: Sequence[str], servers: int) -> 
     assert printed.count("has no data, and waits for a leader") == len(lost)
     consul.wait_healthy(servers=servers)
     assert len(consul.consul("kv", "get", "-keys", "known/").splitlines()) == 20
+    assert "deny" in consul.consul("intention", "get", "web", "known")
 
 
 def test_one_of_three_servers_has_its_data(stack: Stack, consul: Consul) -> None:

@@ -1,6 +1,5 @@
 """The sidecar's script, in the shell of Consul's image, against a real Consul."""
 
-import os
 import signal
 import subprocess
 from collections.abc import Generator
@@ -12,21 +11,12 @@ import httpx
 from consul_cluster.applications.sidecar import SCRIPTS, awk_program
 from consul_cluster.kubernetes.scripts import read_script
 from tests.support.consul import wait_for
-from tests.support.dev_agent import TOKEN, DevAgent, dev_agent
+from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 
 POD = {"POD_NAME": "web", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
 # The instance starts healthy. Consul first runs its check at a random time within the interval: here, after the test.
 SCRIPT = read_script(SCRIPTS / "register.sh").replace("STATUS=critical", "STATUS=passing", 1)
 DEFINITION = awk_program("definition.awk").replace(r"\"Interval\":\"2s\"", r"\"Interval\":\"87600h\"")
-
-
-@contextmanager
-def in_background(command: list[str | Path], **options) -> Generator[subprocess.Popen[bytes]]:
-    with subprocess.Popen(command, start_new_session=True, **options) as process:
-        try:
-            yield process
-        finally:
-            os.killpg(process.pid, signal.SIGKILL)
 
 
 @contextmanager
@@ -50,8 +40,7 @@ def status(agent: DevAgent) -> str | None:
 
 
 def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_crashed(tmp_path: Path) -> None:
-    stanzas = {"data_dir": str(tmp_path / "data"), "performance": {"raft_multiplier": 1}}
-    with dev_agent(tmp_path, **stanzas) as agent, sidecar(agent) as script:
+    with dev_agent(tmp_path, data_dir=str(tmp_path / "data")) as agent, sidecar(agent) as script:
         wait_for("registration", lambda: ": passing" in (tmp_path / "log").read_text())
         # The client is back between two of the sidecar's calls.
         script.send_signal(signal.SIGSTOP)

@@ -2,6 +2,7 @@
 
 import json
 import os
+import signal
 import socket
 import ssl
 import subprocess
@@ -56,6 +57,16 @@ class DevAgent:
 
 
 @contextmanager
+def in_background(command: list[str | Path], **options) -> Generator[subprocess.Popen[bytes]]:
+    """Run a command during the block, and kill it with all that it has started."""
+    with subprocess.Popen(command, start_new_session=True, **options) as process:
+        try:
+            yield process
+        finally:
+            os.killpg(process.pid, signal.SIGKILL)
+
+
+@contextmanager
 def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
     for name in ("bin", "tmp", "management"):
         (folder / name).mkdir(parents=True)
@@ -66,6 +77,7 @@ def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
         "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),
         "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN}},
         "disable_update_check": True,
+        "performance": {"raft_multiplier": 1},
     }
     (folder / "agent.json").write_text(json.dumps(config | stanzas))
     # With -dev, Consul saves nothing, and indents its answers.

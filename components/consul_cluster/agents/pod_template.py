@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from pulumi_kubernetes.core.v1 import (
     ContainerArgsDict,
     ContainerPortArgsDict,
+    HostAliasArgsDict,
     HTTPGetActionArgsDict,
     LifecycleArgsDict,
     PersistentVolumeClaimArgsDict,
@@ -122,6 +123,7 @@ class Role:
     acl_file: str
     token_files: tuple[str, ...] = ()
     environment: dict[str, str] = field(default_factory=dict[str, str])
+    host_aliases: list[HostAliasArgsDict] = field(default_factory=list[HostAliasArgsDict])
     projections: list[VolumeProjectionArgsDict] = field(default_factory=list[VolumeProjectionArgsDict])
     volumes: list[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     claims: list[PersistentVolumeClaimArgsDict] = field(default_factory=list[PersistentVolumeClaimArgsDict])
@@ -168,6 +170,8 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
         **pod_spec(settings, role.service, containers, volumes),
         "termination_grace_period_seconds": _GRACE_SECONDS,
     }
+    if role.host_aliases:
+        spec["host_aliases"] = role.host_aliases
     if not role.every_node:
         spec["topology_spread_constraints"] = constraints
         spec["affinity"] = {"pod_anti_affinity": {"preferred_during_scheduling_ignored_during_execution": [zones]}}

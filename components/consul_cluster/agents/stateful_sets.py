@@ -39,7 +39,7 @@ from consul_cluster.storage import Storage
 _STOP = read_script(SCRIPTS / "servers.sh", SCRIPTS / "stop.sh")
 _VOTE = read_script(SCRIPTS / "vote.sh")
 _ALIVE = read_script(SCRIPTS / "alive.sh")
-_START_SERVER = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
+_START_SERVER = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "stand_in.sh", SCRIPTS / "start_server.sh")
 _START_CLIENT = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_client.sh")
 
 # 30 minutes at one probe a second, or 90 if each runs into its time-out, as without a leader: do not restart a server
@@ -59,6 +59,10 @@ _BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep"
 
 # The container's command passes SIGTERM on to the agent (start_server.sh).
 _COMMAND_PID = "1"
+
+# The name leads to the stand-in (stand_in.sh) while it runs, and then to the server. Handlers of watches inherit it.
+_STAND_IN_HOST = "api.localhost"
+_STAND_IN_IP = "127.0.0.2"
 
 # 30 minutes at one probe a second: restart only a client that hangs, because it waits for the servers by itself
 # (start_client.sh). Kubernetes delays the restart of a container only if it was restarted within the last 10 minutes.
@@ -138,12 +142,15 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             "CA_FILE": ca_file,
             "CONSUL_OWN_URL": agent_config.OWN_URL,
             "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{agent_config.GRPC_TLS_PORT}",
+            "CONSUL_STAND_IN_HOST": _STAND_IN_HOST,
+            "CONSUL_STAND_IN_IP": _STAND_IN_IP,
             "VOTER_FILE": agent_config.VOTER_FILE,
             "NODE_ID_FILE": agent_config.NODE_ID_FILE,
             "FORMED_FILE": f"{agent_config.CONFIG_DIR}/{agent_config.FORMED_FILE}",
             **management_environment(acl),
             **_management_generation(settings, acl),
         },
+        host_aliases=[{"ip": ip, "hostnames": [_STAND_IN_HOST]} for ip in (_STAND_IN_IP, "127.0.0.1")],
         projections=[
             {"config_map": {"name": naming.bootstrap}},
             {"config_map": {"name": naming.formed, "optional": True}},

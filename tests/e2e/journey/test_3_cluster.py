@@ -52,6 +52,10 @@ def test_the_agents_use_the_gossip_key_of_the_secret(stack: Stack, consul: Consu
     assert base64.b64decode(in_secret).decode() == outputs["gossipKey"]
 
 
+def test_the_name_of_a_servers_stand_in_leads_to_the_server(consul: Consul) -> None:
+    assert "consul-client-0" in consul.run("consul-0", "consul", "members", "-http-addr=api.localhost:8500")
+
+
 def test_no_secret_is_in_an_argument_environment_or_pod_spec(stack: Stack, consul: Consul) -> None:
     values = secrets(stack.deployment())
     assert {"gossip key", "management", "server", "client", "service-web"} <= values.keys()

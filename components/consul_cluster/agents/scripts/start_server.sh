@@ -1,7 +1,7 @@
 # Command of a server; its arguments are those of the agent. In a cluster that was healthy once ($FORMED_FILE exists), a
 # server that has no data ($VOTER_FILE does not exist) starts only when there is a leader. Raft lets a server without data
 # vote for any other (requestVote in hashicorp/raft's raft.go), also for one that lacks acknowledged writes.
-# keyring.sh comes before this file.
+# keyring.sh and stand_in.sh come before this file.
 set -u
 leader() { curl --silent --fail --max-time 3 --cacert "$CA_FILE" "$SERVERS/v1/status/leader" | grep -q ':'; }
 token() { [ -z "${MANAGEMENT_TOKEN_FILE-}" ] || printf 'X-Consul-Token: %s\n' "$(cat "$MANAGEMENT_TOKEN_FILE")"; }
@@ -40,8 +40,8 @@ while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && { ! leader || name_is_t
     sleep 1 &
     wait $!
 done
-copy_keyring || exit
-consul agent "$@" &
+copy_keyring && start_stand_in || exit
+CONSUL_HTTP_ADDR=$stand_in consul agent "$@" &
 agent=$!
 trap stop TERM INT
 trap 'kill -HUP "$agent"' HUP

@@ -11,7 +11,8 @@ from consul_cluster.kubernetes.scripts import read_script
 from tests.support.consul import wait_for
 from tests.support.scripts import keyring_environment, write_program
 
-SCRIPT = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
+# tests/preview/test_server_start.py has the real stand-in.
+SCRIPT = "start_stand_in() { stand_in=; }\n" + read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
 LEADER, NO_LEADER = '"10.96.0.7:8300"', '""'
 
 
