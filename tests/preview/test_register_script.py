@@ -2,6 +2,7 @@
 
 import signal
 import subprocess
+import time
 from collections.abc import Generator
 from contextlib import contextmanager, suppress
 from pathlib import Path
@@ -14,18 +15,20 @@ from tests.support.consul import wait_for
 from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 
 POD = {"POD_NAME": "web", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
-# The instance starts healthy. Consul first runs its check at a random time within the interval: here, after the test.
+# The instance starts healthy, although nothing listens at its port.
 SCRIPT = read_script(SCRIPTS / "register.sh").replace("STATUS=critical", "STATUS=passing", 1)
-DEFINITION = awk_program("definition.awk").replace(r"\"Interval\":\"2s\"", r"\"Interval\":\"87600h\"")
+DEFINITION = awk_program("definition.awk")
+# Consul first runs a check at a random time within its interval: here, after the test.
+NEVER_CHECKED = DEFINITION.replace(r"\"Interval\":\"2s\"", r"\"Interval\":\"87600h\"")
 
 
 @contextmanager
-def sidecar(agent: DevAgent) -> Generator[subprocess.Popen[bytes]]:
+def sidecar(agent: DevAgent, definition: str) -> Generator[subprocess.Popen[bytes]]:
     """Run the script, with the files that it gets from Kubernetes and from its login."""
     files = {"clients": "127.0.0.1\n", "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
     for name, text in files.items():
         (agent.folder / name).write_text(text)
-    command = [agent.shell, "-c", SCRIPT, "sidecar", DEFINITION]
+    command = [agent.shell, "-c", SCRIPT, "sidecar", definition]
     environment = agent.environment | POD | {"CLIENT_URL": agent.environment["CONSUL_HTTP_ADDR"]}
     with (
         (agent.folder / "log").open("w") as log,
@@ -40,8 +43,10 @@ def status(agent: DevAgent) -> str | None:
 
 
 def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_crashed(tmp_path: Path) -> None:
-    with dev_agent(tmp_path, data_dir=str(tmp_path / "data")) as agent, sidecar(agent) as script:
+    with dev_agent(tmp_path, data_dir=str(tmp_path / "data")) as agent, sidecar(agent, NEVER_CHECKED) as script:
         wait_for("registration", lambda: ": passing" in (tmp_path / "log").read_text())
+        # The registration becomes older than five rounds of a second.
+        time.sleep(10)
         # The client is back between two of the sidecar's calls.
         script.send_signal(signal.SIGSTOP)
         agent.process.kill()
@@ -50,3 +55,12 @@ def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_cra
             assert wait_for("instance", lambda: status(agent)) == "critical"
             script.send_signal(signal.SIGCONT)
             wait_for("healthy instance", lambda: status(agent) == "passing", 20)
+
+
+def test_a_failed_check_without_output_makes_the_instance_critical(tmp_path: Path) -> None:
+    with (
+        dev_agent(tmp_path, data_dir=str(tmp_path / "data"), discard_check_output=True) as agent,
+        sidecar(agent, DEFINITION),
+    ):
+        wait_for("sidecar that accepts the failure", lambda: "not checked yet" in (tmp_path / "log").read_text(), 30)
+        assert status(agent) == "critical"

@@ -1,5 +1,6 @@
 """The servers' command, in the shell of Consul's image, with a real Consul."""
 
+import errno
 import json
 import socket
 import time
@@ -17,6 +18,11 @@ from tests.support.scripts import keyring_environment
 SCRIPT = read_script(*(SCRIPTS / name for name in ("keyring.sh", "stand_in.sh", "start_server.sh")))
 STAND_IN = "127.0.0.2"
 DENIAL = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "deny"}]}
+
+
+def refuses(*address: str | int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(address) == errno.ECONNREFUSED
 
 
 def test_a_server_that_applies_its_log_early_keeps_the_intentions(tmp_path: Path) -> None:
@@ -38,12 +44,11 @@ def test_a_server_that_applies_its_log_early_keeps_the_intentions(tmp_path: Path
         agent.process.wait()
         # With this file, the server applies its whole log before its API listens.
         (data / "raft" / "peers.json").write_text(json.dumps([{"id": server["ID"], "address": server["Address"]}]))
-        url = agent.environment["CONSUL_HTTP_ADDR"]
+        url, port = agent.environment["CONSUL_HTTP_ADDR"], agent.api.base_url.port
         pod = {"POD_IP": "127.0.0.1", "CONSUL_OWN_URL": url, "FORMED_FILE": "", "PATH": agent.environment["PATH"]}
-        stand_in = {"CONSUL_STAND_IN_HOST": STAND_IN, "CONSUL_STAND_IN_IP": STAND_IN}
+        stand_in = {"CONSUL_STAND_IN_ADDR": f"{STAND_IN}:{port}", "CONSUL_STAND_IN_IP": STAND_IN}
         environment = pod | stand_in | keyring_environment(tmp_path)
         with in_background([agent.shell, "-c", SCRIPT, "start", *agent.process.args[2:]], env=environment):
             wait_for("leader", lambda: (found := answer("catalog/nodes")) and found.is_success)
             assert agent.api.get("connect/intentions/exact?source=web&destination=db").json()["Action"] == "deny"
-            with socket.socket() as probe:
-                wait_for("end of the stand-in", lambda: probe.connect_ex((STAND_IN, agent.api.base_url.port)))
+            wait_for("end of the stand-in", lambda: refuses(STAND_IN, port))

@@ -60,7 +60,8 @@ _BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep"
 # The container's command passes SIGTERM on to the agent (start_server.sh).
 _COMMAND_PID = "1"
 
-# The name leads to the stand-in (stand_in.sh) while it runs, and then to the server. Handlers of watches inherit it.
+# This name leads to the stand-in (stand_in.sh), and then to the server. Handlers of watches inherit CONSUL_HTTP_ADDR
+# from the server, so it must still work when the stand-in has stopped.
 _STAND_IN_HOST = "api.localhost"
 _STAND_IN_IP = "127.0.0.2"
 
@@ -142,7 +143,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             "CA_FILE": ca_file,
             "CONSUL_OWN_URL": agent_config.OWN_URL,
             "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{agent_config.GRPC_TLS_PORT}",
-            "CONSUL_STAND_IN_HOST": _STAND_IN_HOST,
+            "CONSUL_STAND_IN_ADDR": f"{_STAND_IN_HOST}:{agent_config.HTTP_PORT}",
             "CONSUL_STAND_IN_IP": _STAND_IN_IP,
             "VOTER_FILE": agent_config.VOTER_FILE,
             "NODE_ID_FILE": agent_config.NODE_ID_FILE,

@@ -40,8 +40,9 @@ while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && { ! leader || name_is_t
     sleep 1 &
     wait $!
 done
-copy_keyring && start_stand_in || exit
-CONSUL_HTTP_ADDR=$stand_in consul agent "$@" &
+copy_keyring || exit
+start_stand_in
+CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &
 agent=$!
 trap stop TERM INT
 trap 'kill -HUP "$agent"' HUP

@@ -46,8 +46,9 @@ register() {
 # Ask the client about the instance. Another client starts with this status, so a healthy instance stays healthy.
 look() {
     call GET "agent/health/service/id/$INSTANCE"
-    # After a restart, a client calls each check critical until it has run it. Only a new instance can have another status.
-    if [ "$STATUS$STOPPING/$code" = passing/503 ] && ! grep -q '"Output":"[^"]' answer; then
+    # After a restart, a client reports each check as critical until it has run it. Only a new registration can set the status.
+    # Not twice in a row: with discard_check_output, a check that has failed looks the same.
+    if [ "$STATUS$STOPPING/$code" = passing/503 ] && [ "$rounds" -ge 5 ] && ! grep -q '"Output":"[^"]' answer; then
         call PUT "agent/service/deregister/$INSTANCE" && code=404
     fi
     case $code in 200) STATUS=passing ;; 429) STATUS=warning ;; 503) STATUS=critical ;; *) return 1 ;; esac

@@ -12,7 +12,7 @@ from tests.support.consul import wait_for
 from tests.support.scripts import keyring_environment, write_program
 
 # tests/preview/test_server_start.py has the real stand-in.
-SCRIPT = "start_stand_in() { stand_in=; }\n" + read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
+SCRIPT = "start_stand_in() { :; }\n" + read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_server.sh")
 LEADER, NO_LEADER = '"10.96.0.7:8300"', '""'
 
 
@@ -30,6 +30,7 @@ def start(folder: Path, answers: list[str], agent: str = "") -> subprocess.Popen
         "SERVERS": "https://consul-ui.consul.svc:8501",
         "CONSUL_OWN_URL": "http://own",
         "CONSUL_OWN_GRPC_URL": "https://own",
+        "CONSUL_STAND_IN_ADDR": "stand-in",
         "POD_NAME": "consul-1",
         "CA_FILE": "ca.pem",
         "VOTER_FILE": str(folder / "voter"),
