@@ -107,6 +107,7 @@ def test_a_killed_rotation_of_the_tokens_goes_on(stack: Stack, consul: Consul) -
     judge(load.history)
 
 
+@pytest.mark.timeout(1800)
 def test_a_killed_rotation_of_the_gossip_key_goes_on(stack: Stack, consul: Consul) -> None:
     victims = iter(("consul-client-0", "consul-client-1", "consul-client-2"))
     with Load(consul, stack.outputs()["caCertificate"]) as load:
