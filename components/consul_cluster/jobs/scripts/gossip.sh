@@ -1,13 +1,14 @@
 # Functions for the gossip keys of all members, https://developer.hashicorp.com/consul/api-docs/operator/keyring. No key is an
 # argument of a program, because every process on the node can read those.
 
-# `keyring METHOD [KEY]`: call the API. It fails unless every member answers.
+# `keyring METHOD [KEY]`: call the API. It fails unless every member answers. Members also answer through three others: an agent
+# can be alive in gossip, and yet not reach the server that asks, for example when an update has taken it out of outsideAgents.
 keyring() {
     {
         printf 'header = "X-Consul-Token: %s"\n' "$(cat "${CONSUL_HTTP_TOKEN_FILE:-/dev/null}")"
         [ -z "${2-}" ] || printf 'data = "{\\"Key\\": \\"%s\\"}"\n' "$2"
     } | curl --silent --show-error --fail-with-body --max-time 30 --cacert "$CONSUL_CACERT" --request "$1" --config - \
-        "$CONSUL_HTTP_ADDR/v1/operator/keyring" 2>&1
+        "$CONSUL_HTTP_ADDR/v1/operator/keyring?relay-factor=3" 2>&1
 }
 
 # Set $keys and $primary_keys to `KEY:MEMBERS` for each key that a member accepts, or with which it encrypts messages, and
