@@ -46,7 +46,8 @@ up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUST
 	pulumi stack select --create $(STACK); \
 	if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then \
 		grep -qE "ingressPort: \"?$$DEVCLUSTER_HTTPS_PORT\\b" Pulumi.dev.yaml \
-			|| pulumi config set --stack dev ingressPort "$$DEVCLUSTER_HTTPS_PORT"; \
+			|| { echo "Setting ingressPort in Pulumi.dev.yaml to $$DEVCLUSTER_HTTPS_PORT, the port of the local Kubernetes."; \
+				pulumi config set --stack dev ingressPort "$$DEVCLUSTER_HTTPS_PORT"; }; \
 	fi; \
 	pulumi up --stack $(STACK) --yes; \
 	outputs=$$(pulumi stack output --stack $(STACK) --shell); eval "$$outputs"; \
@@ -75,7 +76,7 @@ down: known $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CL
 	@if [ $(CLUSTER)/$(STACK) = kind/kind ]; then kind delete cluster $(KIND_FLAGS); fi
 
 .PHONY: env
-env: own $(INSTALLED) ## Print the shell settings for pulumi and kubectl: eval "$$(make -s env)"
+env: own $(INSTALLED) ## Print the shell settings for pulumi and kubectl: eval "$$(make -s env)"; takes CLUSTER too
 	@mkdir -p -m 700 $(STATE)
 	@$(VENV)/toolchain env
 	@echo 'export PATH="$(CURDIR)/$(VENV):$$PATH"'
@@ -104,7 +105,7 @@ test: lint ## Run the unit tests, and try every feature on a local Kubernetes
 	@$(RUN_AREAS) unit scripts quick journey
 
 .PHONY: e2e
-e2e: $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
+e2e: area $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
 	@$(RUN_AREAS) "$(AREA)"
 
 .PHONY: soak
@@ -142,6 +143,10 @@ known:
 		echo 'CLUSTER = "$(CLUSTER)" cannot be used; allowed: devcluster (the default, a local Kubernetes), kind (in Docker),' \
 			'current (the current context of your kubeconfig). For example: make up CLUSTER=kind' >&2; exit 1 ;; esac
 
+.PHONY: area
+area: python
+	@python3 -c 'import sys; from tests.support.areas import chosen; chosen(sys.argv[1])' "$(AREA)"
+
 .PHONY: own
 own: known
 	@[ $(STACK) = $(DEV_STACK) ] \
@@ -150,7 +155,7 @@ own: known
 			"has from \`make env\` are for $(DEV_STACK) only. Use another shell; see docs/production.md." >&2; exit 1; }
 
 .PHONY: doctor
-doctor: known python ## Show what this machine has and lacks for `make up`
+doctor: known python ## Show what this machine has and lacks for `make up`; takes CLUSTER too
 	@python3 -m tools.doctor $(QUIET) $(OWN_CLUSTER) $(if $(filter kind,$(CLUSTER)),--kind)
 
 .PHONY: python

@@ -62,10 +62,12 @@ def checks(own_cluster: bool, kind: bool = False) -> Iterator[Check]:
     yield "kernel", _kernel
     yield "cgroups", _cgroups
     running = _runs_a_cluster()
-    if not running:
+    if running:
+        yield "inotify and ports", lambda: "a local Kubernetes runs; another one checks them when it starts"
+    else:
         yield "inotify", _inotify
         yield "ports", _ports
-        yield "memory", _memory
+    yield "memory", _memory
     yield "disk", lambda: _disk(toolchain.cluster_parts() + engine, 0 if running else CLUSTER_DISK_GIB)
 
 
@@ -84,7 +86,10 @@ def _kubectl() -> str:
 def _kind() -> str:
     found = shutil.which("kind")
     if found is None:
-        raise ToolError("`kind` was not found on the PATH: https://kind.sigs.k8s.io/docs/user/quick-start/")
+        raise ToolError(
+            "`kind` was not found on the PATH: install Docker and kind "
+            "(https://kind.sigs.k8s.io/docs/user/quick-start/). On Debian, `make up` without CLUSTER needs neither"
+        )
     result = run([found, "get", "clusters"], check=False, limit_seconds=_KIND_LIMIT_SECONDS)
     if result.returncode:
         raise ToolError(
