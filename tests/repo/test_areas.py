@@ -21,7 +21,7 @@ def run_pytest(folder, *arguments):
 
 
 def test_each_test_is_in_one_area_and_each_entry_has_a_test():
-    result = run_pytest(PROJECT_DIR, "--collect-only")
+    result = run_pytest(PROJECT_DIR, "--collect-only", "--snapshot-warn-unused")
     assert result.returncode == 0, result.stdout
     found = {test: entries_of(test) for test in result.stdout.splitlines() if test.startswith("tests/")}
     assert {test: entries for test, entries in found.items() if len(entries) != 1} == {}, "correct tests/areas.toml"
