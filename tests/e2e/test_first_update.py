@@ -61,7 +61,7 @@ ATTEMPTS: dict[str, list[Attempt]] = {
     "production": [
         FIRST,
         ({"storageNodes": ["node-7", "node-8", "node-9"]}, unscheduled),
-        ({"serverResources": {"requests": {"cpu": "1000"}}}, unscheduled),
+        ({"serverResources": {"requests": {"cpu": "1000000m"}}}, unscheduled),
         ({"storagePath": "/nowhere"}, unmounted),
         ({"serverReplicas": 5}, two_unscheduled),
     ],
