@@ -38,13 +38,17 @@ KIND_KUBECONFIG = $(STATE)/kind.kubeconfig
 KIND_FLAGS = --name $(KIND_NAME) --kubeconfig "$(KIND_KUBECONFIG)"
 # Not empty if `make down` also deletes Kubernetes.
 DISPOSABLE = $(filter devcluster/dev kind/kind,$(CLUSTER)/$(STACK))
+# Not empty for the stack dev on the local Kubernetes. The file has the name of that Kubernetes while the stack exists.
+LOCAL = $(filter devcluster/dev,$(CLUSTER)/$(STACK))
+RUNS_ON = $(STATE)/devcluster-name
 
 .PHONY: up
 up: QUIET := --quiet
-up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
+up: own same doctor $(CLUSTER) unlocked ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
 	@$(ENV); \
 	pulumi stack select --create $(STACK); \
-	if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then \
+	if [ -n "$(LOCAL)" ]; then \
+		echo "$${DEVCLUSTER_NAME:-dev}" > "$(RUNS_ON)"; \
 		grep -qE "ingressPort: \"?$$DEVCLUSTER_HTTPS_PORT\\b" Pulumi.dev.yaml \
 			|| { echo "Setting ingressPort in Pulumi.dev.yaml to $$DEVCLUSTER_HTTPS_PORT, the port of the local Kubernetes."; \
 				pulumi config set --stack dev ingressPort "$$DEVCLUSTER_HTTPS_PORT"; }; \
@@ -65,14 +69,14 @@ up: own doctor $(CLUSTER) ## Bring up the stack dev on a local Kubernetes; CLUST
 	fi
 
 .PHONY: down
-down: known $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CLUSTER as make up does
+down: known same unlocked $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CLUSTER as make up does
 	@: "Without a state there is no stack: a first make up was stopped, perhaps before Pulumi was built."; \
 	if [[ -n "$(DISPOSABLE)" && -z "$${PULUMI_BACKEND_URL-}" && ! -e $(STATE)/.pulumi ]]; then exit; fi; \
 	$(ENV); \
 	if [ -n "$(DISPOSABLE)" ]; then export PULUMI_K8S_DELETE_UNREACHABLE=true; fi; \
 	if error=$$(pulumi stack --stack $(STACK) 2>&1 >/dev/null); then pulumi destroy --stack $(STACK) --yes --skip-preview --refresh=false; \
 	elif [[ $(STACK) != $(DEV_STACK) || $$error != *"no stack named"* ]]; then echo "$$error" >&2; exit 1; fi
-	@if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then $(VENV)/devcluster down; fi
+	@if [ -n "$(LOCAL)" ]; then $(VENV)/devcluster down; rm -f "$(RUNS_ON)"; fi
 	@if [ $(CLUSTER)/$(STACK) = kind/kind ]; then kind delete cluster $(KIND_FLAGS); fi
 
 .PHONY: env
@@ -142,6 +146,27 @@ known:
 	@case "$(CLUSTER)" in devcluster|kind|current) ;; *) \
 		echo 'CLUSTER = "$(CLUSTER)" cannot be used; allowed: devcluster (the default, a local Kubernetes), kind (in Docker),' \
 			'current (the current context of your kubeconfig). For example: make up CLUSTER=kind' >&2; exit 1 ;; esac
+	@[[ "$(STACK)" =~ ^[-A-Za-z0-9_./]+$$ ]] \
+		|| { echo 'STACK = "$(STACK)" cannot be used; allowed: the name of a stack, such as dev' >&2; exit 1; }
+
+# On another Kubernetes, `make down` would empty the stack's state and leave its pods.
+.PHONY: same
+same: known
+	@[ -n "$(LOCAL)" ] && [ -e "$(RUNS_ON)" ] || exit 0; \
+	name=$$(< "$(RUNS_ON)"); \
+	[ "$$name" = "$${DEVCLUSTER_NAME:-dev}" ] \
+		|| { echo "The stack dev of this checkout runs on the local Kubernetes $$name, not on $${DEVCLUSTER_NAME:-dev}:" \
+			"run export DEVCLUSTER_NAME=$$name. To change it, run make down first." >&2; exit 1; }
+
+# A Pulumi that was killed leaves its lock in the default backend.
+.PHONY: unlocked
+unlocked:
+	@for lock in "$(STATE)"/.pulumi/locks/*/*/$(STACK)/*.json; do \
+		[ -e "$$lock" ] && pid=$$(sed -nE 's/.*"pid": *([0-9]+).*/\1/p' "$$lock") && [ "$$pid" ] || continue; \
+		if [[ $$(LC_ALL=C; kill -0 "$$pid" 2>&1) = *"No such process"* ]]; then \
+			echo "Removing the stack's lock: its process $$pid has ended."; rm "$$lock"; \
+		fi; \
+	done
 
 .PHONY: area
 area: python

@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import argparse
 import importlib.util
+import os
 import shutil
 import sys
 from collections.abc import Callable, Iterator
+from pathlib import Path
 
 from tools import toolchain
 from tools.commands import run
@@ -29,7 +31,7 @@ MEMORY_GIB = 5.5
 """The first `make up` takes 5.1 GiB of 24, and less of fewer: then the compilers collect their garbage. A machine that
 is sold with 6 GB reports less."""
 
-_KIND_LIMIT_SECONDS = 60
+_ANSWER_SECONDS = 60
 
 _CREATE_NODE = """
 ip link add devcluster0 type bridge
@@ -51,6 +53,8 @@ def checks(own_cluster: bool, kind: bool = False) -> Iterator[Check]:
         yield "kind", _kind
     if own_cluster or kind:
         yield "kubectl", _kubectl
+        if own_cluster:
+            yield "Kubernetes", _kubernetes
         if engine:
             yield "Go, to build Pulumi (none is on the PATH)", _go
             yield "disk", lambda: _disk(engine, 0)
@@ -83,6 +87,17 @@ def _kubectl() -> str:
     raise ToolError("`kubectl` was not found on the PATH: https://kubernetes.io/docs/tasks/tools/")
 
 
+def _kubernetes() -> str:
+    files = os.environ.get("KUBECONFIG", "")
+    if files and not any(Path(file).is_file() for file in files.split(os.pathsep)):
+        raise ToolError(f"KUBECONFIG = {files} names no file: correct it, or unset it to use ~/.kube/config")
+    result = run([_kubectl(), "get", "--raw=/version"], check=False, limit_seconds=_ANSWER_SECONDS)
+    if result.returncode:
+        reason = result.stderr.strip().rpartition("\n")[2]
+        raise ToolError(f"kubectl cannot reach the cluster of its current context: choose another context.\n{reason}")
+    return "the cluster of the current context answers"
+
+
 def _kind() -> str:
     found = shutil.which("kind")
     if found is None:
@@ -90,7 +105,7 @@ def _kind() -> str:
             "`kind` was not found on the PATH: install Docker and kind "
             "(https://kind.sigs.k8s.io/docs/user/quick-start/). On Debian, `make up` without CLUSTER needs neither"
         )
-    result = run([found, "get", "clusters"], check=False, limit_seconds=_KIND_LIMIT_SECONDS)
+    result = run([found, "get", "clusters"], check=False, limit_seconds=_ANSWER_SECONDS)
     if result.returncode:
         raise ToolError(
             f"kind cannot reach Docker: install and start it, and let this user use it.\n{result.stderr.strip()}"

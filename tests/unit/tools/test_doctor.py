@@ -9,6 +9,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from tests.support.scripts import write_program
 from tests.support.stack import PROJECT_DIR
 from tools import doctor
 from tools.errors import ToolError
@@ -50,11 +51,20 @@ def test_a_user_who_forgot_sudo_is_told_only_that(monkeypatch, capsys):
 
 def test_an_own_cluster_needs_no_local_kubernetes(tmp_path: Path) -> None:
     for name in ("pulumi", "pulumi-language-python", "kubectl"):
-        program = tmp_path / name
-        program.touch(mode=0o755)
+        write_program(tmp_path, name, "")
     result = run("--own-cluster", path=tmp_path)
     assert result.returncode == 0, result.stderr
-    assert [line.partition(":")[0] for line in result.stdout.splitlines()] == ["✓ Python", "✓ kubectl"]
+    assert [line.partition(":")[0] for line in result.stdout.splitlines()] == ["✓ Python", "✓ kubectl", "✓ Kubernetes"]
+
+
+@pytest.mark.parametrize(("file", "said"), [("missing", "missing names no file"), ("kubectl", "context.\nrefused\n")])
+def test_an_own_cluster_that_cannot_be_reached_is_named(tmp_path: Path, monkeypatch, capsys, file: str, said: str):
+    write_program(tmp_path, "kubectl", "echo retrying >&2; echo refused >&2; exit 1")
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setenv("KUBECONFIG", str(tmp_path / file))
+    monkeypatch.setattr("sys.argv", ["doctor", "--own-cluster"])
+    assert doctor.main() == 1
+    assert said in capsys.readouterr().err
 
 
 @pytest.fixture

@@ -1,5 +1,7 @@
-"""The order of commands of `make up` and `make down` on kind, with a script in place of each program."""
+"""The order of commands of `make up` and `make down`, mostly on kind, with a script in place of each program."""
 
+import json
+import os
 import subprocess
 from pathlib import Path
 
@@ -26,17 +28,17 @@ def checkout(tmp_path: Path) -> Path:
         (tmp_path / name).symlink_to(PROJECT / name)
     programs = tmp_path / ".venv" / "bin"
     programs.mkdir(parents=True)
-    for name in ("kind", "kubectl", "pulumi", "python3", "toolchain"):
+    for name in ("kind", "kubectl", "pulumi", "python3", "toolchain", "devcluster", "python"):
         (programs / name).write_text(PROGRAM)
         (programs / name).chmod(0o755)
     return tmp_path
 
 
-def make(checkout: Path, target: str, cluster: str = "kind", fails: str = "nothing") -> str:
+def make(checkout: Path, target: str, cluster: str = "kind", fails: str = "nothing", **variables: str) -> str:
     """Return the calls, each with its kubeconfig, followed by make's errors."""
     (checkout / "calls").write_text("")
-    env = {"PATH": f"{checkout}/.venv/bin:/usr/bin:/bin", "KUBECONFIG": "users", "FAILS": fails}
-    command = ["make", target, f"CLUSTER={cluster}", "INSTALLED="]
+    env = {"PATH": f"{checkout}/.venv/bin:/usr/bin:/bin", "KUBECONFIG": "users", "FAILS": fails, **variables}
+    command = ["make", target, f"CLUSTER={cluster}", "INSTALLED=", "INSTALLED_FOR_TOOLS="]
     result = subprocess.run(command, cwd=checkout, env=env, capture_output=True, text=True, check=False, timeout=60)
     return (checkout / "calls").read_text() + result.stderr
 
@@ -70,3 +72,24 @@ def test_a_failure_stops_up_and_down_still_deletes_the_cluster(checkout: Path, f
 @pytest.mark.parametrize("cluster", ["minikube", "lint", ""])
 def test_an_unknown_cluster_is_refused_before_anything_runs(checkout: Path, target: str, cluster: str) -> None:
     assert make(checkout, target, cluster).startswith(f'CLUSTER = "{cluster}" cannot be used; allowed: devcluster')
+
+
+def test_the_stack_dev_stays_on_its_local_kubernetes(checkout: Path) -> None:
+    (checkout / "Pulumi.dev.yaml").touch()
+    assert "pulumi up" in make(checkout, "up", "devcluster", DEVCLUSTER_NAME="mine", DEVCLUSTER_HTTPS_PORT="1")
+    for target in ("up", "down"):
+        assert make(checkout, target, "devcluster").startswith("The stack dev of this checkout runs on the local")
+    assert "pulumi destroy" in make(checkout, "down", "devcluster", DEVCLUSTER_NAME="mine")
+    assert "pulumi up" in make(checkout, "up", "devcluster", DEVCLUSTER_HTTPS_PORT="1")
+
+
+@pytest.mark.parametrize("target", ["up", "down"])
+def test_only_the_lock_of_a_process_that_has_ended_is_removed(checkout: Path, target: str) -> None:
+    locks = checkout / ".state/.pulumi/locks/organization/consul-cluster/kind"
+    locks.mkdir(parents=True)
+    with subprocess.Popen(["true"]) as ended:
+        pass
+    for name, pid in {"ended": ended.pid, "running": os.getpid()}.items():
+        (locks / f"{name}.json").write_text(json.dumps({"pid": pid, "username": "me"}))
+    make(checkout, target)
+    assert [lock.stem for lock in locks.iterdir()] == ["running"]
