@@ -38,22 +38,23 @@ KIND_KUBECONFIG = $(STATE)/kind.kubeconfig
 KIND_FLAGS = --name $(KIND_NAME) --kubeconfig "$(KIND_KUBECONFIG)"
 # Not empty if `make down` also deletes Kubernetes.
 DISPOSABLE = $(filter devcluster/dev kind/kind,$(CLUSTER)/$(STACK))
-# Not empty for the stack dev on the local Kubernetes. The file has the name of that Kubernetes while the stack exists.
-LOCAL = $(filter devcluster/dev,$(CLUSTER)/$(STACK))
-RUNS_ON = $(STATE)/devcluster-name
+# The file has the variables of the last `make up` of the stack dev in the default backend, until `make down`.
+RUNS_ON = $(STATE)/runs-on
+WHERE = CLUSTER=$(CLUSTER)$(if $(filter devcluster,$(CLUSTER)), DEVCLUSTER_NAME=$${DEVCLUSTER_NAME:-dev})
+IS_DEFAULT_DEV = [[ $(STACK) = dev && "$${PULUMI_BACKEND_URL:-file://$(STATE)}" = "file://$(STATE)" ]]
 
 .PHONY: up
 up: QUIET := --quiet
 up: own same doctor $(CLUSTER) unlocked ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
 	@$(ENV); \
 	pulumi stack select --create $(STACK); \
-	if [ -n "$(LOCAL)" ]; then \
-		echo "$${DEVCLUSTER_NAME:-dev}" > "$(RUNS_ON)"; \
+	if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then \
 		grep -qE "ingressPort: \"?$$DEVCLUSTER_HTTPS_PORT\\b" Pulumi.dev.yaml \
 			|| { echo "Setting ingressPort in Pulumi.dev.yaml to $$DEVCLUSTER_HTTPS_PORT, the port of the local Kubernetes."; \
 				pulumi config set --stack dev ingressPort "$$DEVCLUSTER_HTTPS_PORT"; }; \
 	fi; \
 	pulumi up --stack $(STACK) --yes; \
+	if $(IS_DEFAULT_DEV); then echo "$(WHERE)" > "$(RUNS_ON)"; fi; \
 	outputs=$$(pulumi stack output --stack $(STACK) --shell); eval "$$outputs"; \
 	kubectl get nodes; \
 	kubectl get pods --namespace "$$namespace" --output wide; \
@@ -76,7 +77,8 @@ down: known same unlocked $(INSTALLED) ## Destroy the stack and the local Kubern
 	if [ -n "$(DISPOSABLE)" ]; then export PULUMI_K8S_DELETE_UNREACHABLE=true; fi; \
 	if error=$$(pulumi stack --stack $(STACK) 2>&1 >/dev/null); then pulumi destroy --stack $(STACK) --yes --skip-preview --refresh=false; \
 	elif [[ $(STACK) != $(DEV_STACK) || $$error != *"no stack named"* ]]; then echo "$$error" >&2; exit 1; fi
-	@if [ -n "$(LOCAL)" ]; then $(VENV)/devcluster down; rm -f "$(RUNS_ON)"; fi
+	@if $(IS_DEFAULT_DEV); then rm -f "$(RUNS_ON)"; fi
+	@if [ $(CLUSTER)/$(STACK) = devcluster/dev ]; then $(VENV)/devcluster down; fi
 	@if [ $(CLUSTER)/$(STACK) = kind/kind ]; then kind delete cluster $(KIND_FLAGS); fi
 
 .PHONY: env
@@ -152,17 +154,18 @@ known:
 # On another Kubernetes, `make down` would empty the stack's state and leave its pods.
 .PHONY: same
 same: known
-	@[ -n "$(LOCAL)" ] && [ -e "$(RUNS_ON)" ] || exit 0; \
-	name=$$(< "$(RUNS_ON)"); \
-	[ "$$name" = "$${DEVCLUSTER_NAME:-dev}" ] \
-		|| { echo "The stack dev of this checkout runs on the local Kubernetes $$name, not on $${DEVCLUSTER_NAME:-dev}:" \
-			"run export DEVCLUSTER_NAME=$$name. To change it, run make down first." >&2; exit 1; }
+	@$(IS_DEFAULT_DEV) && [ -e "$(RUNS_ON)" ] || exit 0; \
+	recorded=$$(< "$(RUNS_ON)"); \
+	[ "$$recorded" = "$(WHERE)" ] \
+		|| { echo "The stack dev of this checkout runs with $$recorded, not with $(WHERE). To move it, first destroy it:" \
+			"make down $$recorded. If that cluster is gone, delete $(RUNS_ON)." >&2; exit 1; }
 
 # A Pulumi that was killed leaves its lock in the default backend.
 .PHONY: unlocked
 unlocked:
 	@for lock in "$(STATE)"/.pulumi/locks/*/*/$(STACK)/*.json; do \
-		[ -e "$$lock" ] && pid=$$(sed -nE 's/.*"pid": *([0-9]+).*/\1/p' "$$lock") && [ "$$pid" ] || continue; \
+		grep -qsF "\"hostname\":\"$$HOSTNAME\"" "$$lock" || continue; \
+		pid=$$(sed -nE 's/.*"pid":([0-9]+).*/\1/p' "$$lock"); \
 		if [[ $$(LC_ALL=C; kill -0 "$$pid" 2>&1) = *"No such process"* ]]; then \
 			echo "Removing the stack's lock: its process $$pid has ended."; rm "$$lock"; \
 		fi; \

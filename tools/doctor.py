@@ -67,7 +67,7 @@ def checks(own_cluster: bool, kind: bool = False) -> Iterator[Check]:
     yield "cgroups", _cgroups
     running = _runs_a_cluster()
     if running:
-        yield "inotify and ports", lambda: "a local Kubernetes runs; another one checks them when it starts"
+        yield "inotify and ports", lambda: "not checked, because a local Kubernetes already runs"
     else:
         yield "inotify", _inotify
         yield "ports", _ports
@@ -91,10 +91,13 @@ def _kubernetes() -> str:
     files = os.environ.get("KUBECONFIG", "")
     if files and not any(Path(file).is_file() for file in files.split(os.pathsep)):
         raise ToolError(f"KUBECONFIG = {files} names no file: correct it, or unset it to use ~/.kube/config")
-    result = run([_kubectl(), "get", "--raw=/version"], check=False, limit_seconds=_ANSWER_SECONDS)
+    result = run(
+        [_kubectl(), "get", "--raw=/version", "--request-timeout=10s"], check=False, limit_seconds=_ANSWER_SECONDS
+    )
     if result.returncode:
         reason = result.stderr.strip().rpartition("\n")[2]
-        raise ToolError(f"kubectl cannot reach the cluster of its current context: choose another context.\n{reason}")
+        advice = "Check the network and your login, or choose another context"
+        raise ToolError(f"kubectl cannot reach the cluster of its current context. {advice}.\n{reason}")
     return "the cluster of the current context answers"
 
 

@@ -21,7 +21,8 @@ def check_free(port: int) -> None:
     if not is_free(port):
         raise DevclusterError(
             f"Another program uses the cluster's port 127.0.0.1:{port}: stop that program,"
-            " or recreate the cluster, without its data: `make down`, then `make up`"
+            " or recreate the cluster without its data: `devcluster down`, then `devcluster up`"
+            " (with the stack dev: `make down`, then `make up`)"
         )
 
 

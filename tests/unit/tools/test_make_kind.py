@@ -1,8 +1,9 @@
 """The order of commands of `make up` and `make down`, mostly on kind, with a script in place of each program."""
 
-import json
 import os
+import socket
 import subprocess
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -74,11 +75,13 @@ def test_an_unknown_cluster_is_refused_before_anything_runs(checkout: Path, targ
     assert make(checkout, target, cluster).startswith(f'CLUSTER = "{cluster}" cannot be used; allowed: devcluster')
 
 
-def test_the_stack_dev_stays_on_its_local_kubernetes(checkout: Path) -> None:
+def test_the_stack_dev_stays_on_its_kubernetes(checkout: Path) -> None:
     (checkout / "Pulumi.dev.yaml").touch()
     assert "pulumi up" in make(checkout, "up", "devcluster", DEVCLUSTER_NAME="mine", DEVCLUSTER_HTTPS_PORT="1")
-    for target in ("up", "down"):
-        assert make(checkout, target, "devcluster").startswith("The stack dev of this checkout runs on the local")
+    for target, cluster in product(("up", "down"), ("devcluster", "current")):
+        said = make(checkout, target, cluster)
+        assert said.startswith("The stack dev of this checkout runs with CLUSTER=devcluster DEVCLUSTER_NAME=mine, not")
+    assert "pulumi destroy" in make(checkout, "down", "current", PULUMI_BACKEND_URL="s3://other")
     assert "pulumi destroy" in make(checkout, "down", "devcluster", DEVCLUSTER_NAME="mine")
     assert "pulumi up" in make(checkout, "up", "devcluster", DEVCLUSTER_HTTPS_PORT="1")
 
@@ -89,7 +92,9 @@ def test_only_the_lock_of_a_process_that_has_ended_is_removed(checkout: Path, ta
     locks.mkdir(parents=True)
     with subprocess.Popen(["true"]) as ended:
         pass
-    for name, pid in {"ended": ended.pid, "running": os.getpid()}.items():
-        (locks / f"{name}.json").write_text(json.dumps({"pid": pid, "username": "me"}))
+    here = socket.gethostname()
+    owners = {"ended": (ended.pid, here), "running": (os.getpid(), here), "elsewhere": (ended.pid, "other")}
+    for name, (pid, host) in owners.items():
+        (locks / f"{name}.json").write_text(f'{{"pid":{pid},"username":"me","hostname":"{host}"}}')
     make(checkout, target)
-    assert [lock.stem for lock in locks.iterdir()] == ["running"]
+    assert {lock.stem for lock in locks.iterdir()} == {"running", "elsewhere"}
