@@ -135,5 +135,8 @@ def test_operations_know_the_clients_of_both_kinds(platform: Stack) -> None:
         assert "No problems" in consul_cluster(platform, "status", platform.name)
     platform.up()
     assert "No problems" in consul_cluster(platform, "status", platform.name)
-    for key in ("ca", "gossip", "certificates"):
-        assert "All 4 " in consul_cluster(platform, *rotate(platform, key))
+
+
+@pytest.mark.parametrize("key", ["ca", "gossip", "certificates"])
+def test_a_rotation_reaches_the_client_on_each_node(platform: Stack, key: str) -> None:
+    assert "All 4 " in consul_cluster(platform, *rotate(platform, key))
