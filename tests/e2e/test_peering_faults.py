@@ -64,8 +64,8 @@ def snapshot(site: Site, name: str) -> None:
     consul_cluster(site.stack, "snapshot", site.stack.name, Path(site.stack.folder, f"{name}.snap"))
 
 
-def restore(site: Site, name: str) -> None:
-    consul_cluster(site.stack, "restore", site.stack.name, Path(site.stack.folder, f"{name}.snap"), "--yes")
+def restore(site: Site, name: str) -> str:
+    return consul_cluster(site.stack, "restore", site.stack.name, Path(site.stack.folder, f"{name}.snap"), "--yes")
 
 
 def healthy(pair: Pair) -> None:
@@ -188,9 +188,10 @@ def test_the_command_mends_an_older_secret(pair: Pair) -> None:
         pair.peer()
         killed(pair.west)
     with ticking(pair):
-        restore(pair.west, "older")
-        killed(pair.west)
-        wait_for("message", lambda: "The peer east is silent" in pair.west.status(), 120)
+        printed = restore(pair.west, "older")
+        assert "Restarting the leader" in printed
+        assert "warning: the peer east is silent" in printed
+        assert "The peer east is silent" in pair.west.status()
         wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))
         pair.peer()
 

@@ -221,14 +221,15 @@ def ticking(pair: Pair, seconds: float = 200) -> Generator[dict[str, Lag]]:
     def lines(site: Site, file: str) -> list[list[str]]:
         return [line.split() for line in clock[site.peer].run("clock", "cat", f"/tmp/{file}").split("\n")[:-1]]  # noqa: S108
 
+    def has_news(site: Site, since: int) -> bool:
+        last = lines(site, "seen")[-1:]
+        assert any(len(ids) == 1 and int(ids[0]) > since for _, *ids in last), f"time and instances: {last}"
+        return True
+
     def wait_for_news() -> None:
         since = int(clock["east"].run("clock", "date", "+%s"))
         for site in pair:
-            wait_for(
-                f"news of {site.peer}",
-                lambda site=site: any(len(ids) == 1 and int(ids[0]) > since for _, *ids in lines(site, "seen")[-1:]),
-                seconds,
-            )
+            wait_for(f"news of {site.peer}", lambda site=site: has_news(site, since), seconds)
 
     clock = {site.peer: Consul(site.cluster.kubeconfig, site.stack.name) for site in pair}
     lags: dict[str, Lag] = {}

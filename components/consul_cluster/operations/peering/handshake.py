@@ -9,7 +9,7 @@ from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from consul_cluster.consul.mesh_entries import MARK
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.status.answers import peerings_of
-from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, peer_states
+from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, dials, peer_states
 from consul_cluster.operations.terminal import OperationError
 
 # A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
@@ -67,7 +67,7 @@ def _has_heard(before: Mapping[str, Any], now: Mapping[str, Any]) -> bool:
 def _roles(first: Side, second: Side) -> tuple[Side, Side]:
     """Return the side that accepts and the side that dials. They do not depend on the order of the stacks."""
     if _is_connected(first) and _is_connected(second):
-        return (second, first) if _dials(first.peering()) else (first, second)
+        return (second, first) if dials(first.peering()) else (first, second)
 
     def unfit(side: Side) -> tuple[bool, str, str, list[str]]:
         # Another Kubernetes reaches load balancers; the same one needs none.
@@ -85,13 +85,9 @@ def _is_connected(side: Side) -> bool:
     return states[side.peer] == "connected"
 
 
-def _dials(peering: Mapping[str, Any]) -> bool:
-    return bool(peering.get("PeerServerAddresses"))
-
-
 def _exchange_secret(acceptor: Side, dialer: Side, hosts: list[str]) -> None:
     for side in (acceptor, dialer):
-        if (peering := side.peering()) and (peering["State"] in ENDED or _dials(peering) != (side is dialer)):
+        if (peering := side.peering()) and (peering["State"] in ENDED or dials(peering) != (side is dialer)):
             end(side)
     request = {"PeerName": acceptor.peer, "Meta": MARK, "ServerExternalAddresses": _fixed_addresses(hosts)}
     token = acceptor.server.post_secret("peering/token", request)["PeeringToken"]
