@@ -44,13 +44,14 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         for site in pair:
             prepare(site.cluster, site.apps.namespace)
         changing = pair.changing.stack.settings | {"clientReplicas": 2}
-        # FAULTS upgrade one side and give east three servers. Without them, the peers begin in that state.
-        with_faults = any("comes_back_by_itself" in item.name for item in request.session.items)
-        if with_faults:
+        # Two of FAULTS upgrade one side and give east three servers. Without them, the peers begin in that state.
+        selected = " ".join(item.name for item in request.session.items)
+        if "upgrade of one side" in selected:
             east.load_image(toolchain.consul_image("consul-previous-image"))
             changing["image"] = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
         pair.changing.stack.configure(changing)
-        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS, serverReplicas=1 if with_faults else 3)
+        servers = 1 if "from one server to three" in selected else 3
+        pair.east.update(peerSilenceSeconds=SILENCE_SECONDS, serverReplicas=servers)
         pair.west.update()
         for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
             stack.enter_context(running)
