@@ -44,7 +44,7 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         for site in pair:
             prepare(site.cluster, site.apps.namespace)
         changing = pair.changing.stack.settings | {"clientReplicas": 2}
-        # Two of FAULTS upgrade one side and give east three servers. Without them, the peers begin in that state.
+        # Two FAULTS upgrade one side and give east three servers. If one is not selected, its result is the start.
         selected = " ".join(item.name for item in request.session.items)
         if "upgrade of one side" in selected:
             east.load_image(toolchain.consul_image("consul-previous-image"))
@@ -115,7 +115,7 @@ def upgraded(site: Site) -> None:
 
 def restored(site: Site) -> None:
     snapshot(site, "peered")
-    restore(site, "peered")
+    assert "warning" not in restore(site, "peered")
 
 
 # The fault, and for how long a side may have no news, or report an instance that is gone.
@@ -191,7 +191,7 @@ def test_the_command_mends_an_older_secret(pair: Pair) -> None:
     with ticking(pair):
         printed = restore(pair.west, "older")
         assert "Restarting the leader" in printed
-        assert "warning: the peer east is silent" in printed
+        assert "warning: the peer east was not heard" in printed
         assert "The peer east is silent" in pair.west.status()
         wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))
         pair.peer()

@@ -8,31 +8,42 @@ from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.status.answers import peerings_of
-from consul_cluster.operations.status.peer_states import MEND, dials, peer_states
+from consul_cluster.operations.status.peer_states import ENDED, dials, peer_states
 from consul_cluster.operations.terminal import OperationError
 
-# Kubernetes waits 40 s before it restarts a container for the fourth time.
-_RESTART_SECONDS = 75
+# Kubernetes may delay the restart by 40 s, if it is the container's fourth.
+_RESTART_SECONDS = 40 + HEARTBEAT_SECONDS
 
 
 def dial_again(server: Server, cluster: RecordedCluster) -> None:
-    """Wait for news of each peer that the cluster dials. Without news, restart the leader; if that fails too, warn."""
-    if not cluster.peers or not (peerings := peerings_of(server)):
+    """Wait for a message from each dialed peer. If one stays silent, restart the leader; if that is no help, warn."""
+    if not cluster.peers:
         return
-    silent = {each["Name"] for each in peerings.listed if dials(each)} & {*cluster.peers}
-    if silent := _wait_for_news(server, cluster, silent, peerings.now, HEARTBEAT_SECONDS):
-        print("Restarting the leader, so that it dials again", flush=True)
-        with suppress(OperationError):
+    silent = {*cluster.peers}
+    if peerings := peerings_of(server):
+        silent &= {each["Name"] for each in peerings.listed if dials(each) and each["State"] not in ENDED}
+        silent = _still_silent(server, cluster, silent, peerings.now, HEARTBEAT_SECONDS)
+        if silent and _restart_leader(server):
+            silent = _still_silent(server, cluster, silent, peerings.now, _RESTART_SECONDS)
+    for name in sorted(silent):
+        print(f"warning: the peer {name} was not heard after the restore. Run consul-cluster status")
+
+
+def _restart_leader(server: Server) -> bool:
+    """Restart the leader if all servers are healthy, and return whether it was restarted."""
+    with suppress(OperationError):
+        if server.call("operator/autopilot/state")["Healthy"]:
+            print("Restarting the leader, so that it dials again", flush=True)
             server.leader().run("kill 1")
-    for name in sorted(_wait_for_news(server, cluster, silent, peerings.now, _RESTART_SECONDS)):
-        print(f"warning: the peer {name} is silent. If it runs and the network is open, run {MEND}")
+            return True
+    return False
 
 
-def _wait_for_news(server: Server, cluster: RecordedCluster, peers: set[str], since: datetime, limit: int) -> set[str]:
-    """Return those of `peers` that the cluster has not heard after `since`, within `limit` seconds."""
-    deadline = time.monotonic() + limit
+def _still_silent(server: Server, cluster: RecordedCluster, peers: set[str], since: datetime, seconds: int) -> set[str]:
+    """Return those of `peers` that the cluster has not heard after `since`. Wait for them for at most `seconds`."""
+    deadline = time.monotonic() + seconds
     if peers:
-        print(f"Waiting at most {limit} s to hear from {', '.join(sorted(peers))}", flush=True)
+        print(f"Waiting at most {seconds} s to hear from {', '.join(sorted(peers))}", flush=True)
     while peers and time.monotonic() < deadline:
         time.sleep(1)
         states = peer_states(cluster, peerings_of(server))

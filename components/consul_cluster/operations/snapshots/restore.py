@@ -9,7 +9,6 @@ from pathlib import Path
 from consul_cluster.identity import AGENT, CLIENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server, selector
-from consul_cluster.operations.snapshots.dialed_peers import dial_again
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.registrations import Registration, foreign_nodes
 from consul_cluster.operations.snapshots.save import open_file, save
@@ -60,7 +59,6 @@ def restore(
             raise OperationError("\n".join([*_deadlocks(server, cluster), incomplete])) from None
     if deadlocks := list(_deadlocks(server, cluster)):
         raise OperationError("\n".join([f"{file} is restored, but not on every server", *deadlocks]))
-    dial_again(server, cluster)
 
 
 def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:

@@ -29,6 +29,7 @@ class FakeServer(Server):
 
     naming: Naming = CLUSTER.naming
     answers: tuple[dict[str, Any] | None, ...] = ()
+    healthy: bool = True
     restarted: list[str] = field(default_factory=list[str])
 
     def run(self, script: str, *_: Any, **__: Any) -> str:
@@ -37,6 +38,8 @@ class FakeServer(Server):
         return RESTORED
 
     def call(self, path: str, *_: Any, **__: Any) -> Any:
+        if path == "operator/autopilot/state":
+            return {"Healthy": self.healthy}
         if path == "operator/raft/configuration":
             return {"Servers": [{"Node": "consul-0", "Leader": False}, {"Node": "consul-1", "Leader": True}]}
         if answer := self.answers[len(self.restarted)]:
@@ -44,21 +47,34 @@ class FakeServer(Server):
         raise OperationError("No cluster leader")
 
 
+@pytest.fixture(autouse=True)
+def _no_waiting(monkeypatch) -> None:
+    slept = []
+    monkeypatch.setattr(dialed_peers, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+
+
 @pytest.mark.parametrize(
     ("answers", "restarted", "warns"),
     [
         pytest.param([peering("ACTIVE", LATER)], [], False, id="dialed again"),
         pytest.param([peering("FAILING", EARLIER, dials=False)], [], False, id="the peer dials"),
+        pytest.param([peering("TERMINATED", EARLIER)], [], False, id="ended"),
+        pytest.param([None], [], True, id="no leader"),
         pytest.param([peering("FAILING", EARLIER), peering("ACTIVE", LATER)], ["consul-1"], False, id="not dialed"),
         pytest.param([peering("ACTIVE", EARLIER), peering("ACTIVE", LATER)], ["consul-1"], False, id="dead but active"),
         pytest.param([peering("FAILING", EARLIER)] * 2, ["consul-1"], True, id="refused"),
         pytest.param([peering("FAILING", EARLIER), None], ["consul-1"], True, id="no leader afterwards"),
     ],
 )
-def test_a_silent_peer_is_dialed_again(monkeypatch, capsys, answers, restarted, warns) -> None:
-    slept = []
-    monkeypatch.setattr(dialed_peers, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+def test_a_silent_peer_is_dialed_again(capsys, answers, restarted, warns) -> None:
     server = FakeServer(answers=answers)
     dialed_peers.dial_again(server, CLUSTER)
     assert server.restarted == restarted
-    assert ("warning: the peer east is silent" in capsys.readouterr().out) is warns
+    assert ("warning: the peer east was not heard" in capsys.readouterr().out) is warns
+
+
+def test_the_leader_stays_while_another_server_is_down(capsys) -> None:
+    server = FakeServer(answers=(peering("FAILING", EARLIER),), healthy=False)
+    dialed_peers.dial_again(server, CLUSTER)
+    assert server.restarted == []
+    assert "warning: the peer east was not heard" in capsys.readouterr().out
