@@ -2,6 +2,7 @@
 
 import json
 import os
+import shlex
 import signal
 import socket
 import ssl
@@ -15,7 +16,9 @@ from uuid import uuid4
 import httpx
 
 from tests.support.consul import wait_for
+from tests.support.scripts import write_program
 from tools import toolchain
+from tools.toolchain import shared_libraries
 
 TOKEN = str(uuid4())
 
@@ -66,12 +69,19 @@ def in_background(command: list[str | Path], **options) -> Generator[subprocess.
             os.killpg(process.pid, signal.SIGKILL)
 
 
+def _link_jq(folder: Path) -> None:
+    """Put the jq of Consul's image into a folder."""
+    root = toolchain.part_folder("curl") / "root"
+    write_program(folder, "jq", f'exec {shlex.join(shared_libraries.loader(root))} "{root}/usr/bin/jq" "$@"')
+
+
 @contextmanager
 def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
     for name in ("bin", "tmp", "management"):
         (folder / name).mkdir(parents=True)
     (folder / "management" / "token").write_text(TOKEN)
     subprocess.run([toolchain.binary("busybox"), "--install", "-s", folder / "bin"], check=True)
+    _link_jq(folder / "bin")
     ports = dict(zip(("http", "server", "serf_lan", "grpc_tls"), free_ports(4), strict=True))
     config = {
         "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),

@@ -3,8 +3,8 @@
 import os
 
 _REMOVED_PREFIXES = ("CONSUL_", "DEVCLUSTER_", "KUBE", "MAKE", "MFLAGS", "PULUMI_", "VIRTUAL_ENV")
-_KEPT = ("CONSUL_CLUSTER_CACHE", "PULUMI_HOME")
-"""The paths of the toolchain, and of the providers of an installed Pulumi."""
+_KEPT = ("CONSUL_BINARY", "CONSUL_CLUSTER_CACHE", "PULUMI_HOME")
+"""The paths of another Consul, of the toolchain, and of the providers of an installed Pulumi."""
 
 
 def clean_environment() -> dict[str, str]:

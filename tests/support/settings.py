@@ -18,6 +18,7 @@ E2E_NAMESPACE = "e2e"
 E2E_DEVELOPMENT: dict[str, Any] = {
     "environment": "development",
     "namespace": E2E_NAMESPACE,
+    "image": toolchain.CONSUL_IMAGE,
     # Seven, because a test scales to seven servers.
     "storageNodes": ["node-1", "node-2", "node-3", "node-1", "node-2", "node-3", "node-1"],
     "ingressEnabled": True,
@@ -58,6 +59,7 @@ ADDITIONS: dict[str, Any] = {
 E2E_PRODUCTION: dict[str, Any] = {
     "environment": "production",
     "namespace": "production",
+    "image": toolchain.CONSUL_IMAGE,
     "storageNodes": ["node-1", "node-2", "node-3"],
     "clientNamespaces": ["web-production"],
     "serviceTokens": ["web"],

@@ -36,6 +36,7 @@ from tools.toolchain.part_kinds import (
     ConsulImagePart,
     DebianPart,
     EnvoyImagePart,
+    GivenPart,
     GoCompilerPart,
     GoPart,
     MavenPart,
@@ -185,6 +186,9 @@ async def _make(part: Part, task: Task) -> None:
                 await go_build.make(part, to, task, log)
             case GoCompilerPart():
                 await go_compiler.make(to, task, log)
+            case GivenPart():
+                (to / "bin").mkdir()
+                shutil.copy(part.program, to / "bin" / part.name)
             case DebianPart():
                 await debian.make(part, to, task, log)
             case ConsulImagePart():

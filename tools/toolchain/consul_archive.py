@@ -1,7 +1,8 @@
 """Consul's container image under its official name, built from the toolchain's programs.
 
-Like the official image it has `consul`, `curl`, a shell, the user `consul` (100:1000), and the folders for data and
-configuration. Its entry point is `consul`, not the official shell script, which only changes the user in addition.
+Like the official image it has `consul`, `curl`, `getent`, `jq`, a shell, the user `consul` (100:1000), and the folders
+for data and configuration. Its entry point is `consul`, not the official shell script, which only changes the user in
+addition.
 """
 
 from __future__ import annotations
@@ -25,16 +26,17 @@ def make(part: ConsulImagePart, to: Path, task: Task) -> None:
     """Write the archive of the image of a version into `to`."""
     task.now("packing")
     program = part.needs[0]
-    write(to / ARCHIVE, part.version, image_writer.file("/bin/consul", named(program).folder / "bin" / program))
+    consul = image_writer.file("/bin/consul", named(program).folder / "bin" / program)
+    write(to / ARCHIVE, part.version, consul, other_tag=part.other_tag)
 
 
-def write(archive: Path, version: str, *programs: image_writer.Node) -> None:
+def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: str = "") -> None:
     """Write an archive of Consul's image with a version as its tag; `programs` are Consul's."""
     debian, curl = (named(part).folder for part in ("debian", "curl"))
     nodes = [
         *image_writer.busybox(debian / "bin" / "busybox"),
         *programs,
-        *_with_libraries("/usr/bin/curl", curl / "root"),
+        *(node for name in ("curl", "getent", "jq") for node in _with_libraries(f"/usr/bin/{name}", curl / "root")),
         # The C library resolves names as Go does: /etc/hosts first, then DNS.
         image_writer.file("/etc/nsswitch.conf", b"hosts: files dns\n", mode=0o644),
         image_writer.file("/etc/passwd", _PASSWD.encode(), mode=0o644),
@@ -52,6 +54,7 @@ def write(archive: Path, version: str, *programs: image_writer.Node) -> None:
         archive,
         f"hashicorp/consul:{version}",
         nodes,
+        other_references=[f"hashicorp/consul:{other_tag or version}"],
         entrypoint=["/bin/consul"],
         cmd=["agent", "-dev", "-client", "0.0.0.0"],  # noqa: S104 - as in the official image
         env={"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "VERSION": version},

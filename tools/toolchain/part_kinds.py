@@ -113,6 +113,19 @@ class GoCompilerPart(Part):
 
 
 @dataclass(frozen=True)
+class GivenPart(Part):
+    """A copy of a program that the user has."""
+
+    program: Path = field(kw_only=True)
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield what identifies the file without reading it."""
+        yield from super().ingredients()
+        file = self.program.stat()
+        yield repr((str(self.program), file.st_size, file.st_mtime_ns)).encode()
+
+
+@dataclass(frozen=True)
 class DebianPart(Part):
     """Programs from unpacked Debian packages."""
 
@@ -150,11 +163,12 @@ class ConsulImagePart(Part):
     """The archive of Consul's container image. The first needed part is Consul."""
 
     version: str = field(kw_only=True)
+    other_tag: str = ""
 
     def ingredients(self) -> Iterator[bytes]:
-        """Yield the recipe and the version."""
+        """Yield the recipe and the tags."""
         yield from super().ingredients()
-        yield self.version.encode()
+        yield repr((self.version, self.other_tag)).encode()
         for name in ("image_writer.py", "shared_libraries.py", "consul_archive.py"):
             yield (HERE / name).read_bytes()
 

@@ -11,10 +11,14 @@ from tools.toolchain.errors import ToolchainError
 
 def of(program: Path, root: Path) -> dict[str, Path]:
     """Return the libraries of `program`: files in `root` by their paths in an image."""
-    loader = next(path for path in root.rglob("ld-linux*.so.*") if not path.is_symlink())
-    folders = ":".join(str(root / usr / loader.parent.name) for usr in ("lib", "usr/lib"))
-    command = [loader, "--inhibit-cache", "--library-path", folders, "--list", program]
-    return listed(run(command, error=ToolchainError).stdout, root)
+    return listed(run([*loader(root), "--list", program], error=ToolchainError).stdout, root)
+
+
+def loader(root: Path) -> list[str]:
+    """Return the command that runs a program with the libraries in `root`."""
+    program = next(path for path in root.rglob("ld-linux*.so.*") if not path.is_symlink())
+    folders = ":".join(str(root / usr / program.parent.name) for usr in ("lib", "usr/lib"))
+    return [str(program), "--inhibit-cache", "--library-path", folders]
 
 
 def listed(text: str, root: Path) -> dict[str, Path]:
