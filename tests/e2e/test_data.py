@@ -58,6 +58,9 @@ def test_servers_that_stop_at_once_never_leave_one_that_acknowledges_alone(consu
         # Until the remaining server notices, it tries to forward the write to a leader that has stopped.
         wait_for("write without a leader", refused)
         assert not [answer for answer in answers if "Success" in answer]
+        (server,) = [pod for pod in consul.agents("server") if pod["metadata"]["name"] == "consul-0"]
+        # The liveness probe needs no leader.
+        consul.run("consul-0", *server["spec"]["containers"][0]["livenessProbe"]["exec"]["command"])
     consul.wait_healthy(seconds=180)
 
 

@@ -142,7 +142,7 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
 def test_the_peering_comes_back_by_itself(fault: str, pair: Pair) -> None:
     cause, seconds = FAULTS[fault]
     wait_for_answers(pair.west.apps)
-    # A restore restarts all clients at once, and with them go the registrations of the stores.
+    # A restore replaces the catalog, and with it the registrations of the stores.
     calls = nullcontext() if fault == "restore of the acceptor" else no_call_fails(pair.west.apps)
     with calls, ticking(pair) as lags:
         cause(pair)

@@ -50,6 +50,9 @@ _VOTE_TIMEOUT_SECONDS = 3
 # More than the script gives the agent for its answer.
 _ALIVE_TIMEOUT_SECONDS = 5
 
+# A deadlocked server does not end after SIGTERM. This is enough to hand over leadership (stop.sh).
+_HUNG_GRACE_SECONDS = 30
+
 # Kubernetes creates this file anew with each container, https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
 _TERMINATION_LOG = "/dev/termination-log"
 
@@ -130,6 +133,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
                 )
             },
             "timeout_seconds": _ALIVE_TIMEOUT_SECONDS,
+            "termination_grace_period_seconds": _HUNG_GRACE_SECONDS,
         },
         ports={"rpc": {"container_port": agent_config.SERVER_RPC_PORT}},
         data={**data, "sub_path_expr": storage.sub_path} if storage.sub_path else data,

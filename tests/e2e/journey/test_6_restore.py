@@ -14,7 +14,11 @@ def test_a_scheduled_snapshot_is_restored(stack, consul, mesh, tmp_path):
         consul.consul("kv", "put", f"restored/{key}", "new")
 
     consul_cluster(stack, "fetch", stack.name, tmp_path / "last.snap")
-    consul_cluster(stack, "restore", stack.name, tmp_path / "last.snap", "--yes")
+    restarts = consul.restarts("client")
+    with consul.watched("client", 3) as missing:
+        consul_cluster(stack, "restore", stack.name, tmp_path / "last.snap", "--yes")
+    assert consul.restarts("client") == {client: count + 1 for client, count in restarts.items()}
+    assert max(missing) <= 1
 
     consul.wait_healthy(stack.settings["serverReplicas"])
     assert consul.consul("kv", "get", "-recurse", "restored/") == "restored/kept:old\n"

@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 from consul_cluster.identity import AGENT, CLIENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -94,32 +95,47 @@ def _declared_servers(server: Server) -> int:
 
 
 def _restart_clients(server: Server, alive: Set[str]) -> None:
-    """Restart the agents of the clients that are alive. Their pods stay, and with them the services in their data.
+    """Restart the agents of the clients that are alive, one at a time. Their pods stay, with their data.
 
     Each client has a certificate of Consul's own CA, which the snapshot may replace. It would get a new one only after
     minutes, and a server that restarts before that would not accept it.
     """
-    old = {pod: container for pod, container in _client_containers(server).items() if pod in alive}
-    for pod in old:
-        # A pod that was deleted meanwhile needs no restart.
-        with suppress(OperationError):
-            replace(server, pod=pod).run("kill 1")
+    pods = [pod for pod in _client_containers(server) if pod in alive]
+    late: list[str] = []
+    for number, pod in enumerate(pods, 1):
+        print(f"Restarting client {number} of {len(pods)}: {pod}", flush=True)
+        if not _restart(server, pod):
+            late.append(pod)
+    if late:
+        names = ", ".join(late)
+        raise OperationError(f"{_TIMEOUT_SECONDS} s after their restart, these clients are not ready: {names}")
+
+
+def _restart(server: Server, pod: str) -> bool:
+    """Restart a client's agent, and wait until it or its successor is ready. Return False at the time limit."""
+    before = _client_containers(server)
+    old = before.get(pod, {}).get("containerID")
+    # A pod that was deleted meanwhile needs no restart.
+    with suppress(OperationError):
+        replace(server, pod=pod).run("kill 1")
     deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while stopping := old.items() & _client_containers(server).items():
+    while True:
+        # A DaemonSet gives the successor of a deleted pod another name.
+        awaited = [status for name, status in _client_containers(server).items() if name == pod or name not in before]
+        if all(status.get("ready") and status["containerID"] != old for status in awaited):
+            return True
         if time.monotonic() > deadline:
-            names = ", ".join(sorted(name for name, _ in stopping))
-            raise OperationError(f"After {_TIMEOUT_SECONDS} s these clients have not restarted: {names}")
+            return False
         time.sleep(1)
 
 
-def _client_containers(server: Server) -> dict[str, str]:
-    """Return the ID of each client's container, by the name of its pod."""
-    return {
-        pod["metadata"]["name"]: status.get("containerID", "")
-        for pod in server.objects("pods", selector(server.naming.labels(CLIENT)))
-        for status in pod["status"].get("containerStatuses", [])
-        if status["name"] == AGENT
-    }
+def _client_containers(server: Server) -> dict[str, dict[str, Any]]:
+    """Return the status of each client's container, by the name of its pod. It is empty if the pod has no node."""
+    found: dict[str, dict[str, Any]] = {}
+    for pod in server.objects("pods", selector(server.naming.labels(CLIENT))):
+        statuses = {status["name"]: status for status in pod["status"].get("containerStatuses", [])}
+        found[pod["metadata"]["name"]] = statuses.get(AGENT, {})
+    return found
 
 
 def _wait_for_agents(server: Server, wanted: set[str]) -> None:

@@ -63,7 +63,8 @@ def log(tmp_path: Path) -> Path:
 
 def test_a_server_is_alive_while_it_answers(log: Path) -> None:
     assert probe(log) == ALIVE
-    assert (log / "calls").read_text() == f"--silent --fail --max-time 4 --output /dev/null {URL}/v1/status/leader\n"
+    called = (log / "calls").read_text()
+    assert called == f"--silent --max-time 4 --output /dev/null {URL}/v1/health/service/consul?stale\n"
 
 
 def test_a_server_that_does_not_answer_is_not_alive(log: Path) -> None:

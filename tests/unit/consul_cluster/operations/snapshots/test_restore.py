@@ -51,7 +51,8 @@ def member(name: str, id_: str, status: int = 1) -> dict[str, Any]:
 
 def client(name: str, container: str) -> dict[str, Any]:
     """Return the pod of a client."""
-    return {"metadata": {"name": name}, "status": {"containerStatuses": [{"name": "consul", "containerID": container}]}}
+    status = {"name": "consul", "containerID": container, "ready": container != "starting"}
+    return {"metadata": {"name": name}, "status": {"containerStatuses": [status]} if container != "pending" else {}}
 
 
 # The agents in the snapshot.
@@ -72,7 +73,7 @@ class FakeServer(Server):
     """Whether Kubernetes accepts the pod that creates the tokens."""
     deadlocked: str = ""
     """The server whose stale reads hang."""
-    containers: Iterator[str] = field(default_factory=lambda: iter(["one", "one", "two"]))
+    containers: Iterator[str] = field(default_factory=lambda: iter(["one", "one", "one", "two"]))
     """The container of each client, each time that somebody asks."""
     actions: list[str] = field(default_factory=list[str])
     """Every change, in order."""
@@ -221,14 +222,19 @@ def test_without_acls_no_token_is_touched(file: Path) -> None:
 
 @pytest.mark.parametrize(
     ("containers", "reason"),
-    [(["one"], "not in the catalog: east-1"), (["one", "one", "one"], "have not restarted: east-client-0")],
-    ids=["a server", "a client"],
+    [
+        (["one"], "not in the catalog: east-1"),
+        (["one", "one"], "are not ready: east-client-0"),
+        (["one", "starting"], "are not ready: east-client-0"),
+        (["one", "pending"], "are not ready: east-client-0"),
+    ],
+    ids=["a server", "a client that goes on", "a client that does not start", "a new pod without a node"],
 )
 def test_agents_that_do_not_return_in_time_are_named(
     file: Path, monkeypatch: pytest.MonkeyPatch, containers: list[str], reason: str
 ) -> None:
     monkeypatch.setattr("consul_cluster.operations.snapshots.restore._TIMEOUT_SECONDS", -1)
-    server = FakeServer(containers=iter([*containers, "two"]))
+    server = FakeServer(containers=iter(["one", *containers, "two"]))
     with pytest.raises(OperationError, match=f"restore the file again.* {reason}"):
         restore(server, CLUSTER, file, REGISTRATIONS, file.with_name("before.snap"))
 
