@@ -27,6 +27,9 @@ HEALTH = "health"
 SNAPSHOT = "snapshot"
 """The role of the CronJob that saves snapshots, which has an ACL token like an agent."""
 
+LOGOUT = "logout"
+"""The role of the CronJob that deletes the tokens of dead pods, which has an ACL token like an agent."""
+
 GATEWAY = "gateway"
 PEER_WATCH = "peer-watch"
 """The roles of the mesh gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""

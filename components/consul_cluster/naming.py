@@ -106,6 +106,11 @@ class Naming:
         return f"{self.name}-login"
 
     @property
+    def logout(self) -> str:
+        """Return the name of the CronJob that deletes the tokens of dead pods, and of its ServiceAccount."""
+        return f"{self.name}-logout"
+
+    @property
     def agent_acl(self) -> str:
         """Return the name of the Secret with the agents' tokens."""
         return f"{self.name}-agent-acl"
@@ -163,6 +168,7 @@ class Naming:
             self.snapshot_test: settings.snapshot_schedule,
             self.gateway: settings.has_mesh_gateway,
             self.peer_watch: settings.watches_peers,
+            self.logout: settings.has_logins,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 

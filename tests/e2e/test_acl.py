@@ -37,14 +37,14 @@ def test_a_token_that_was_made_by_hand_stays_and_lost_tokens_are_made_again(stac
     # Without a management token, Consul could not be repaired.
     own = {token["Description"] for token in tokens if token["Description"].startswith("consul-cluster ")}
     lost = {description for description in own if "management" not in description}
-    assert len(lost) == 6
+    assert len(lost) == 7
     for token in tokens:
         if token["Description"] in lost:
             consul.consul("acl", "token", "delete", "-accessor-id", token["AccessorID"])
     by_hand = "consul-cluster made by hand"
     consul.consul("acl", "token", "create", f"-description={by_hand}", "-service-identity=web")
     try:
-        assert "Consul lacks 6 of the " in consul_cluster(stack, "status", stack.name, check=False)
+        assert "Consul lacks 7 of the " in consul_cluster(stack, "status", stack.name, check=False)
         # As docs/operations.md says.
         stack.up("--target-replace", "**Job::consul-acl")
         after = json.loads(consul.consul("acl", "token", "list", "-format=json"))

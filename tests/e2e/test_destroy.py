@@ -21,7 +21,9 @@ def everything(consul: Consul) -> set[str]:
     listed: list[dict[str, Any]] = json.loads(
         consul.kubectl("get", ",".join(kinds), "--all-namespaces", "--output", "json")
     )["items"]
-    return {f"{item['kind']}/{item['metadata'].get('namespace', '')}/{item['metadata']['name']}" for item in listed}
+    names = {f"{item['kind']}/{item['metadata'].get('namespace', '')}/{item['metadata']['name']}" for item in listed}
+    # The Jobs of the first stack's CronJob, and their pods.
+    return {name for name in names if f"/{E2E_NAMESPACE}/consul-logout-" not in name}
 
 
 @dataclass

@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 from collections.abc import Generator, Iterator
 from contextlib import contextmanager
 from typing import Any
@@ -10,7 +11,7 @@ import pytest
 
 from consul_cluster import registration_sidecar
 from consul_cluster.applications.admission import pod_additions
-from tests.support.applications import account, application, instances, workload
+from tests.support.applications import account, application, instances, log_out_dead_pods, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
@@ -70,7 +71,7 @@ def test_the_documented_pod_registers_itself_and_logs_out(shops: tuple[Consul, C
     shop.kubectl("apply", "--filename=-", stdin=manifest.replace(".consul.svc", f".{consul.namespace}.svc"))
     wait_for("registered service", lambda: "web" in consul.consul("catalog", "services").split())
     (token,) = login_tokens(consul)
-    assert token["AuthMethod"] == "shop_web"
+    assert (token["AuthMethod"], token["Description"]) == ("shop_web", 'token created via login: {"pod":"web"}')
     assert token["ServiceIdentities"] == [{"ServiceName": "web"}]
     shop.kubectl("delete", "--filename=-", stdin=manifest)
     assert "web" not in consul.consul("catalog", "services").split()
@@ -87,6 +88,46 @@ def test_the_sidecar_works_without_the_policy(shops: tuple[Consul, Consul], cons
         wait_for("instance", lambda: instances(consul, "web"))
     wait_for("logout", lambda: not login_tokens(consul))
     assert instances(consul, "web", "") == []
+
+
+def test_tokens_end_with_their_pods_if_kubernetes_says_so(
+    shops: tuple[Consul, Consul], stack: Stack, consul: Consul
+) -> None:
+    def log_in(name: str, options: str = "-meta pod=$HOSTNAME") -> str:
+        shop.run(name, "sh", "-c", f"{LOGIN} {options}")
+        token = wait_for("token", lambda: shop.run(name, "sh", "-c", f"{READ_SELF} -format=json"))
+        return json.loads(token)["AccessorID"]
+
+    def valid() -> set[str]:
+        return {token["AccessorID"] for token in login_tokens(consul)}
+
+    shop, _ = shops
+    living, deleted, finished, replaced = (
+        caller(name, "web", stack.outputs()) for name in ("living", "deleted", "finished", "replaced")
+    )
+    finished["spec"]["restartPolicy"] = "Never"
+    with running(shop, account("web"), living, finished):
+        with running(shop, deleted, replaced):
+            ending = {log_in(name) for name in ("replaced", "deleted", "finished")}
+            staying = {log_in("living"), log_in("deleted", ""), log_in("deleted", "-meta pod=shop/deleted")}
+            # Longer than the clocks may differ.
+            time.sleep(12)
+            # No run of the CronJob gets in between.
+            role = f"clusterrole/consul-logout:{consul.namespace}:consul"
+            consul.kubectl("patch", role, "--patch", '{"rules": []}')
+        try:
+            shop.run("finished", "kill", "1", check=False)
+            shop.kubectl("wait", "pod/finished", "--for=condition=Ready=false")
+            assert "Cannot read the pod" in log_out_dead_pods(consul)
+            assert valid() == ending | staying
+        finally:
+            stack.up()
+        with running(shop, replaced):
+            staying.add(log_in("replaced"))
+            log_out_dead_pods(consul)
+            assert valid() == staying
+    for token in staying:
+        consul.consul("acl", "token", "delete", f"-accessor-id={token}")
 
 
 def test_only_the_listed_account_can_log_in(shops: tuple[Consul, Consul], stack: Stack, consul: Consul) -> None:

@@ -207,3 +207,14 @@ def tokens_of(consul: Consul, service: str) -> list[dict[str, Any]]:
     return [
         each for each in tokens if each.get("AuthMethod") and each["ServiceIdentities"] == [{"ServiceName": service}]
     ]
+
+
+def log_out_dead_pods(consul: Consul) -> str:
+    """Run the CronJob that deletes the tokens of dead pods, and return its log."""
+    job = consul.kubectl("create", "job", f"logout-{time.time_ns()}", "--from=cronjob/consul-logout", "--output=name")
+    job = job.strip()
+    try:
+        wait_for("end of the Job", lambda: consul.kubectl("get", job, "--output=jsonpath={.status.conditions}"), 180)
+        return consul.kubectl("logs", job)
+    finally:
+        consul.kubectl("delete", job, "--cascade=foreground")

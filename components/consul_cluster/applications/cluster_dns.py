@@ -17,7 +17,7 @@ from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import pod_spec
+from consul_cluster.kubernetes.pod import ACCOUNT_DIR, pod_spec
 from consul_cluster.network.services import Services, dns_host
 from consul_cluster.settings import ResourceAmounts, Resources
 
@@ -128,7 +128,7 @@ def _template(
         "BLOCK": block.apply(lambda text: json.dumps(text)[1:-1]),
         "DOMAIN": settings.domain,
         "OWN_KEY": _custom_key(cluster),
-        "ACCOUNT_DIR": "/var/run/secrets/kubernetes.io/serviceaccount",
+        "ACCOUNT_DIR": ACCOUNT_DIR,
         "CONFIG_MAP": f"/api/v1/namespaces/{DNS_NAMESPACE}/configmaps/coredns",
         "DEPLOYMENT": f"/apis/apps/v1/namespaces/{DNS_NAMESPACE}/deployments/{name}",
         "TIMEOUT": str(_LOAD_MINUTES * 60),

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, PEER_WATCH, SERVER, SNAPSHOT
+from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -117,6 +117,8 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # A snapshot contains all tokens, so Consul gives it only to a token that may change them:
         # https://developer.hashicorp.com/consul/api-docs/snapshot#generate-snapshot
         yield Token(SNAPSHOT, agents, 'acl = "write"\n')
+    if settings.has_logins:
+        yield Token(LOGOUT, agents, 'acl = "write"\n')
     yield Token(METRICS, settings.metrics_keys, f"agent_prefix {_READ}")
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.

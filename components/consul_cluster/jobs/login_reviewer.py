@@ -4,8 +4,8 @@ import pulumi
 from pulumi_kubernetes.core.v1 import Secret, ServiceAccount
 
 from consul_cluster.cluster import Cluster
-from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 from consul_cluster.settings.generations import generation_name
 
 
@@ -15,9 +15,6 @@ def create_reviewer(cluster: Cluster, opts: pulumi.ResourceOptions) -> Secret:
     The servers use the token, so a rotation of the agents' tokens also replaces it.
     https://kubernetes.io/docs/reference/access-authn-authz/service-accounts-admin/#manual-secret-management-for-serviceaccounts
     """
-    # Few clusters need this module, and its import takes time.
-    from pulumi_kubernetes.rbac.v1 import ClusterRole, ClusterRoleBinding
-
     naming, settings = cluster.naming, cluster.settings
     account = ServiceAccount(
         naming.login,
@@ -25,31 +22,18 @@ def create_reviewer(cluster: Cluster, opts: pulumi.ResourceOptions) -> Secret:
         automount_service_account_token=False,
         opts=opts,
     )
-    # These two belong to no namespace. No namespace has a colon in its name, so their names are unique.
-    name = cluster.namespace.apply(lambda namespace: f"{AGENT}-login:{namespace}:{naming.name}")
-    role = ClusterRole(
-        naming.login,
-        metadata={"name": name, "labels": naming.labels()},
-        rules=[
-            {"api_groups": ["authentication.k8s.io"], "resources": ["tokenreviews"], "verbs": ["create"]},
-            # Consul reads the annotations of the ServiceAccount, and refuses the login if it may not.
-            {
-                "api_groups": [""],
-                "resources": ["serviceaccounts"],
-                # An empty list allows every name.
-                "resource_names": [] if settings.login_namespaces else settings.login_accounts,
-                "verbs": ["get"],
-            },
-        ],
-        opts=opts,
-    )
-    ClusterRoleBinding(
-        naming.login,
-        metadata={"name": name, "labels": naming.labels()},
-        role_ref={"api_group": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role.metadata.name},
-        subjects=[{"kind": "ServiceAccount", "name": naming.login, "namespace": cluster.namespace}],
-        opts=opts,
-    )
+    rules = [
+        {"api_groups": ["authentication.k8s.io"], "resources": ["tokenreviews"], "verbs": ["create"]},
+        # Consul reads the annotations of the ServiceAccount, and refuses the login if it may not.
+        {
+            "api_groups": [""],
+            "resources": ["serviceaccounts"],
+            # An empty list allows every name.
+            "resource_names": [] if settings.login_namespaces else settings.login_accounts,
+            "verbs": ["get"],
+        },
+    ]
+    grant_in_all_namespaces(cluster, naming.login, "login", rules, opts)
     return Secret(
         generation_name(naming.login, settings.agent_keys[0]),
         metadata={

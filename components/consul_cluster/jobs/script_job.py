@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 import pulumi
-from pulumi_kubernetes.batch.v1 import Job, JobSpecArgsDict
+from pulumi_kubernetes.batch.v1 import CronJob, Job, JobSpecArgsDict
 from pulumi_kubernetes.core.v1 import (
     ContainerArgsDict,
     PodSpecArgsDict,
@@ -19,7 +19,7 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import TLS_MOUNT, tls_volume
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, HTTPS_PORT, TLS_DIR
-from consul_cluster.kubernetes.lint_waivers import waivers
+from consul_cluster.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
 from consul_cluster.kubernetes.scripts import read_script
@@ -38,7 +38,8 @@ class Script:
 
     `paths` are its parts, in order. The script must stop waiting for the cluster, and fail with a message, after
     `timeout_seconds`, which it gets as $TIMEOUT. Kubernetes ends the Job after `minutes`. `resources` are by default
-    those of a client. The init containers `before` run first.
+    those of a client. The init containers `before` run first. With `calls_kubernetes`, the pod has the token of its
+    ServiceAccount.
     """
 
     paths: Sequence[Path]
@@ -49,6 +50,7 @@ class Script:
     before: Sequence[ContainerArgsDict] = ()
     volumes: Sequence[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     mounts: Sequence[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
+    calls_kubernetes: bool = False
 
 
 def run_of(job: Job) -> pulumi.Output[str]:
@@ -90,6 +92,29 @@ def awaited_job(
     )
 
 
+def create_cron_job(
+    name: str, schedule: str, cluster: Cluster, files: AgentFiles, script: Script, opts: pulumi.ResourceOptions
+) -> CronJob:
+    """Create a CronJob with the ServiceAccount `name`."""
+    annotations = waivers(cluster.settings) | (TOKEN_WAIVER if script.calls_kubernetes else {})
+    return CronJob(
+        name,
+        metadata={**cluster.metadata(name), "annotations": annotations},
+        spec={
+            "schedule": schedule,
+            # By default, the time zone is that of the kube-controller-manager.
+            "time_zone": "Etc/UTC",
+            "concurrency_policy": "Forbid",
+            # Run also if the controller was away at the time.
+            "starting_deadline_seconds": 3600,
+            "successful_jobs_history_limit": 1,
+            "failed_jobs_history_limit": 3,
+            "job_template": {"spec": job_spec(name, cluster, files, script)},
+        },
+        opts=opts,
+    )
+
+
 def job_spec(name: str, cluster: Cluster, files: AgentFiles, script: Script) -> JobSpecArgsDict:
     """Return the spec of a Job that runs the script with the ServiceAccount `name`."""
     return once(script_pod(name, cluster, files, script, "Never"), script.minutes)
@@ -115,6 +140,7 @@ def script_pod(
     pod: PodSpecArgsDict = {
         **pod_spec(settings, name, [container], [tls_volume(files.server_secret), *script.volumes]),
         "restart_policy": restart_policy,
+        "automount_service_account_token": script.calls_kubernetes,
     }
     if script.before:
         pod["init_containers"] = [*script.before]

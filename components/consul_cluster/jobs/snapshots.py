@@ -4,7 +4,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
 import pulumi
-from pulumi_kubernetes.batch.v1 import CronJob, Job
+from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, SecretVolumeSourceArgsDict, VolumeArgsDict, VolumeMountArgsDict
 
 from consul_cluster.agents.agent_files import AgentFiles
@@ -14,9 +14,8 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.identity import SNAPSHOT
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.jobs.script_job import Script, create_job, job_spec
+from consul_cluster.jobs.script_job import Script, create_cron_job, create_job
 from consul_cluster.kubernetes.immutable import create_secret
-from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements
 from consul_cluster.order import known_after
 from consul_cluster.settings import Settings
@@ -116,7 +115,7 @@ def create_snapshot_cron_jobs(
         (naming.snapshot, settings.snapshot_schedule, scripts.save),
         (naming.snapshot_test, settings.snapshot_test_schedule, scripts.test),
     ):
-        _create_cron_job(name, schedule, cluster, files, script, opts)
+        create_cron_job(name, schedule, cluster, files, script, opts)
 
 
 def _environment(settings: Settings) -> dict[str, pulumi.Input[str]]:
@@ -169,24 +168,3 @@ def _tools(settings: Settings) -> ContainerArgsDict:
         "security_context": CONTAINER_SECURITY,
         "volume_mounts": [{"name": "tools", "mount_path": _TOOLS_DIR}],
     }
-
-
-def _create_cron_job(
-    name: str, schedule: str, cluster: Cluster, files: AgentFiles, script: Script, opts: pulumi.ResourceOptions
-) -> CronJob:
-    return CronJob(
-        name,
-        metadata={**cluster.metadata(name), "annotations": waivers(cluster.settings)},
-        spec={
-            "schedule": schedule,
-            # By default, the time zone is that of the kube-controller-manager.
-            "time_zone": "Etc/UTC",
-            "concurrency_policy": "Forbid",
-            # Run also if the controller was away at the time.
-            "starting_deadline_seconds": 3600,
-            "successful_jobs_history_limit": 1,
-            "failed_jobs_history_limit": 3,
-            "job_template": {"spec": job_spec(name, cluster, files, script)},
-        },
-        opts=opts,
-    )

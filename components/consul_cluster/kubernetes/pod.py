@@ -34,6 +34,9 @@ CONTAINER_SECURITY: SecurityContextArgsDict = {
     "capabilities": {"drop": ["ALL"]},
 }
 
+# Where Kubernetes mounts the token of a pod's ServiceAccount, and its own CA certificate.
+ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount"
+
 # Readable by the owner and by the group, which is the pod's fsGroup.
 FILE_MODE = 0o440
 

@@ -1,16 +1,18 @@
-"""ServiceAccounts without permissions: one for each role and Job."""
+"""ServiceAccounts: one for each role and Job, by default without permissions."""
 
 from collections.abc import Sequence
+from typing import Any
 
 import pulumi
 from pulumi_kubernetes.core.v1 import ServiceAccount
 
 from consul_cluster.cluster import Cluster
+from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.metadata import with_extra
 
 
 def create_service_accounts(cluster: Cluster, opts: pulumi.ResourceOptions) -> Sequence[ServiceAccount]:
-    """Create the ServiceAccounts of servers, clients and Jobs. None has an RBAC binding, and no token is mounted."""
+    """Create the ServiceAccounts of servers, clients and Jobs. No token is mounted unless a pod asks for it."""
     naming = cluster.naming
     return [
         ServiceAccount(
@@ -21,3 +23,23 @@ def create_service_accounts(cluster: Cluster, opts: pulumi.ResourceOptions) -> S
         )
         for name in (naming.name, naming.clients, *naming.workloads(cluster.settings))
     ]
+
+
+def grant_in_all_namespaces(
+    cluster: Cluster, account: str, purpose: str, rules: Sequence[Any], opts: pulumi.ResourceOptions
+) -> None:
+    """Create a ClusterRole with these rules, and bind it to a ServiceAccount in the cluster's namespace."""
+    # Few clusters need this module, and its import takes time.
+    from pulumi_kubernetes.rbac.v1 import ClusterRole, ClusterRoleBinding
+
+    naming = cluster.naming
+    # These two belong to no namespace. No namespace has a colon in its name, so their names are unique.
+    name = cluster.namespace.apply(lambda namespace: f"{AGENT}-{purpose}:{namespace}:{naming.name}")
+    role = ClusterRole(account, metadata={"name": name, "labels": naming.labels()}, rules=rules, opts=opts)
+    ClusterRoleBinding(
+        account,
+        metadata={"name": name, "labels": naming.labels()},
+        role_ref={"api_group": "rbac.authorization.k8s.io", "kind": "ClusterRole", "name": role.metadata.name},
+        subjects=[{"kind": "ServiceAccount", "name": account, "namespace": cluster.namespace}],
+        opts=opts,
+    )

@@ -67,10 +67,9 @@ _KUBERNETES_DNS = [*in_namespaces([DNS_NAMESPACE]), *in_addresses(["169.254.20.1
 # The ports of Kubernetes' API: that of its Service, and those of API servers, also of minikube and MicroK8s.
 _KUBERNETES_API = tcp(443, 6443, 8443, 16443)
 
-_ANYBODY: Peers = [{"ip_block": {"cidr": "0.0.0.0/0"}}, {"ip_block": {"cidr": "::/0"}}]
-
-# In some clusters, such as those with Cilium, an address block does not include the addresses of pods.
-_ANYWHERE: Peers = [*_ANYBODY, {"namespace_selector": {}}]
+# Stands for a rule without peers. With Cilium, the block 0.0.0.0/0 includes neither pods nor nodes:
+# https://github.com/cilium/cilium/issues/20550
+_ANYBODY: Peers = [{}]
 
 
 def create_network_policies(cluster: Cluster, opts: pulumi.ResourceOptions) -> Sequence[NetworkPolicy]:
@@ -126,12 +125,12 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
         # The API server is no pod, and its address depends on the platform.
         yield servers, _ANYBODY, _KUBERNETES_API
     if settings.ui_metrics_url:
-        yield servers, _ANYWHERE, tcp(port_of(settings.ui_metrics_url))
+        yield servers, _ANYBODY, tcp(port_of(settings.ui_metrics_url))
     for sink in settings.metrics_sinks.model_dump(exclude_none=True).values():
         if not sink.startswith(("127.", "localhost:")):
-            yield agents, _ANYWHERE, _tcp_and_udp(port_of(sink))
+            yield agents, _ANYBODY, _tcp_and_udp(port_of(sink))
     if settings.snapshot_port:
-        yield snapshot + snapshot_test, _ANYWHERE, tcp(settings.snapshot_port)
+        yield snapshot + snapshot_test, _ANYBODY, tcp(settings.snapshot_port)
     yield clients, in_addresses(settings.check_addresses), []
     if settings.cluster_dns != "none":
         # A node's DNS cache calls from the host network.
@@ -139,6 +138,9 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # The official chart's controllers and gateways use no client.
     yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
     yield from _peer_connections(naming, settings)
+    logout = jobs.get(naming.logout, [])
+    yield logout, servers, tcp(HTTPS_PORT)
+    yield logout, _ANYBODY, _KUBERNETES_API
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
@@ -190,9 +192,13 @@ def _spec(labels: dict[str, str], connections: Sequence[Connection]) -> NetworkP
         "pod_selector": {"match_labels": labels},
         "policy_types": ["Ingress", "Egress"],
         "ingress": [
-            {"from_": callers, "ports": ports} for callers, targets, ports in connections if pods in targets and callers
+            {"ports": ports} if callers == _ANYBODY else {"from_": callers, "ports": ports}
+            for callers, targets, ports in connections
+            if pods in targets and callers
         ],
         "egress": [
-            {"to": targets, "ports": ports} for callers, targets, ports in connections if pods in callers and targets
+            {"ports": ports} if targets == _ANYBODY else {"to": targets, "ports": ports}
+            for callers, targets, ports in connections
+            if pods in callers and targets
         ],
     }

@@ -149,7 +149,8 @@ def test_no_pod_has_a_service_account_token_or_a_writable_root(consul: Consul) -
 
 def test_each_role_has_its_own_service_account(consul: Consul) -> None:
     # Read the pods' owners, because the pod of a finished Job may be deleted.
-    owners = [*consul.objects("statefulsets"), *consul.objects("jobs")]
+    jobs = [job for job in consul.objects("jobs") if "ownerReferences" not in job["metadata"]]
+    owners = [*consul.objects("statefulsets"), *jobs]
     accounts = sorted(owner["spec"]["template"]["spec"]["serviceAccountName"] for owner in owners)
     assert accounts == ["consul", "consul-acl", "consul-client", "consul-health", "consul-preflight", "consul-snapshot"]
 

@@ -100,7 +100,7 @@ class Answers:
 
     `pods` are the agents' pods as Kubernetes has them, and `agents` the answers of those that answer, by name. In the
     pods `stopped`, no agent runs. `workload_problems` say why Jobs, such as the checks of an update, cannot start, and
-    which pods for peers are not ready. `cron_jobs` are the CronJobs for snapshots, by name. `formed` is whether the
+    which pods for peers are not ready. `cron_jobs` are the CronJobs, by name. `formed` is whether the
     ConfigMap exists that keeps servers without data from starting alone.
     `members` and `raft_peers` are those of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL

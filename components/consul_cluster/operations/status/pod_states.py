@@ -47,7 +47,7 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
         # The state contains a colon only if Kubernetes gives a reason.
         state = pod_state(pod)
         if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING):
-            yield f"{name}, a pod of an update or a snapshot, cannot start: {state}"
+            yield f"{name}, the pod of a Job, cannot start: {state}"
 
 
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:

@@ -16,7 +16,7 @@ OUTSIDE: dict[str, Any] = {
     "server_addresses": ("10.1.0.1", "10.1.0.2", "10.1.0.3"),
     "outside_agents": {"vm-1": "10.1.0.5"},
 }
-ANYWHERE = ("0.0.0.0/0", "::/0", "any namespace")
+ANYWHERE = ("anybody",)
 
 
 def specs(settings: Settings) -> dict[str, Any]:
@@ -32,7 +32,7 @@ def allowed_ingress(settings: Settings) -> set[str]:
         f"{peer_name(peer, policies)} -> {name} {port_numbers(rule)}"
         for name, spec in policies.items()
         for rule in spec["ingress"]
-        for peer in rule["from_"]
+        for peer in rule.get("from_", [{}])
     }
 
 
@@ -43,7 +43,7 @@ def allowed_egress(settings: Settings) -> set[str]:
         f"{name} -> {peer_name(peer, policies)} {port_numbers(rule)}"
         for name, spec in policies.items()
         for rule in spec["egress"]
-        for peer in rule["to"]
+        for peer in rule.get("to", [{}])
     }
 
 
@@ -57,6 +57,8 @@ def port_numbers(rule: dict[str, Any]) -> str:
 
 def peer_name(peer: dict[str, Any], policies: dict[str, Any]) -> str:
     """Return the name of the policy that selects the same pods, or the peer's namespace or addresses."""
+    if not peer:
+        return "anybody"
     if "ip_block" in peer:
         return peer["ip_block"]["cidr"]
     if {"pod_selector", "namespace_selector"} <= peer.keys():
@@ -115,7 +117,7 @@ CHANGES: dict[str, tuple[dict[str, Any], set[str]]] = {
     ),
     "the official chart": (
         {"chart_namespace": "gateways"},
-        {"gateways -> servers 8501,8503", *(f"servers -> {peer} 16443,443,6443,8443" for peer in ANYWHERE[:2])},
+        {"gateways -> servers 8501,8503", "servers -> anybody 16443,443,6443,8443"},
     ),
     "peers": (
         {"peers": {"west": {"namespace": "west"}, "north": {"addresses": ["10.1.0.0/16"], "exports": ["web"]}}},
@@ -153,14 +155,16 @@ def test_a_setting_adds_only_its_connections(changes: dict[str, Any], added: set
 
 
 def test_only_with_logins_the_servers_reach_kubernetes() -> None:
-    api = {f"servers -> {address} 16443,443,6443,8443" for address in ("0.0.0.0/0", "::/0")}
-    assert allowed(production(**SHOP, service_logins=("shop/web",))) == allowed(production(**SHOP)) | api
+    # By a rule without peers: with Cilium, 0.0.0.0/0 leaves out an API server on a node.
+    api = {f"{caller} -> anybody 16443,443,6443,8443" for caller in ("servers", "logout")}
+    logout = {"logout -> servers 8501", *(f"logout -> {dns} 53" for dns in DNS)}
+    assert allowed(production(**SHOP, service_logins=("shop/web",))) == allowed(production(**SHOP)) | api | logout
 
 
 @pytest.mark.parametrize(
     ("changes", "callers"),
     [
-        ({}, {"0.0.0.0/0", "::/0"}),
+        ({}, {"anybody"}),
         ({"ingress_namespace": "traefik"}, {"traefik"}),
         (NODES, {"10.0.0.0/16"}),
     ],
