@@ -19,9 +19,28 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10200, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: edge
-          # Replace both by a proxy, such as nginx with `proxy_pass http://127.0.0.1:8080`.
-          image: hashicorp/consul:1.22.7
-          command: [sh, -c, "trap exit TERM; nc -ll -p 8000 -e nc 127.0.0.1 8080 & wait"]
+          # Any proxy can pass port 8000 on to 127.0.0.1:8080, such as nginx with `proxy_pass http://127.0.0.1:8080`.
+          image: envoyproxy/envoy:v1.39.3
+          command: [envoy, --disable-hot-restart, --concurrency, "1", --config-yaml]
+          args:
+            - |
+              static_resources:
+                listeners:
+                  - address: { socket_address: { address: 0.0.0.0, port_value: 8000 } }
+                    filter_chains:
+                      - filters:
+                          - name: web
+                            typed_config:
+                              "@type": type.googleapis.com/envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy
+                              stat_prefix: web
+                              cluster: web
+                clusters:
+                  - name: web
+                    load_assignment:
+                      cluster_name: web
+                      endpoints:
+                        - lb_endpoints:
+                            - endpoint: { address: { socket_address: { address: 127.0.0.1, port_value: 8080 } } }
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
 ---
 apiVersion: v1

@@ -1,9 +1,9 @@
 # Wait until Kubernetes' DNS resolves Consul's names by the block. After $TIMEOUT seconds, print the reason and fail.
 
-# Each query reaches a random pod of CoreDNS.
+# Each query reaches a random pod of CoreDNS. Consul's image with the suffix -ubi has no nslookup.
 resolves() {
     for _ in $(seq 20); do
-        timeout 5 nslookup "consul.service.$DOMAIN." 2>&1 | grep -q '^Name:' || return
+        timeout 5 getent ahosts "consul.service.$DOMAIN." >/dev/null || return
     done
 }
 

@@ -52,7 +52,7 @@ def run(
         (folder / name).write_text(text)
     fake_clock(folder)
     write_program(folder, "curl", f'exec {sys.executable} -S {folder}/api.py "$@"')
-    write_program(folder, "nslookup", lookup)
+    write_program(folder, "getent", lookup)
     write_program(folder, "sleep", '[ "$1" != 10 ] || { kill $PPID; exec /bin/sleep 5 >/dev/null 2>&1; }')
     environment = {
         "PATH": f"{folder}:/usr/bin:/bin",
@@ -122,11 +122,11 @@ def test_the_corefile_gets_no_block_that_it_imports(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("corefile", "lookup", "code", "message"),
     [
-        (BLOCK + COREFILE, "echo Name:", 0, "consul.service.consul resolves"),
-        (BLOCK + COREFILE, "echo NXDOMAIN", 1, "consul.service.consul does not resolve after 3 s"),
-        ("consul {\n}\n", "echo Name:", 1, TAKEN),
-        (COREFILE, "echo Name:", 1, "The block was not added to the Corefile"),
-        ("", "echo Name:", 1, "Cannot read the ConfigMap coredns in kube-system (it has no Corefile)"),
+        (BLOCK + COREFILE, "true", 0, "consul.service.consul resolves"),
+        (BLOCK + COREFILE, "exit 2", 1, "consul.service.consul does not resolve after 3 s"),
+        ("consul {\n}\n", "true", 1, TAKEN),
+        (COREFILE, "true", 1, "The block was not added to the Corefile"),
+        ("", "true", 1, "Cannot read the ConfigMap coredns in kube-system (it has no Corefile)"),
     ],
 )
 def test_the_check_names_the_cause(tmp_path: Path, corefile: str, lookup: str, code: int, message: str) -> None:
