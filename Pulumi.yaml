@@ -192,10 +192,14 @@ config:
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy
     default: []
+  connectNativeApi:
+    type: string
+    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these versions if `meshNamespaces` or `chartNamespace` is set
+    default: auto
   envoyImage:
     type: string
     description: The image of the Envoy in the pods of the mesh
-    default: envoyproxy/envoy:v1.35.9
+    default: envoyproxy/envoy:v1.39.3
   envoyResources:
     description: Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker thread for each core of the limit, or two without one
     default:

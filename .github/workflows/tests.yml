@@ -58,6 +58,10 @@ jobs:
 
   # The only job with the official images and the pinned release of Pulumi.
   kind:
+    strategy:
+      fail-fast: false
+      matrix:
+        upgrade: ["", "hashicorp/consul:2.1.0"]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -78,5 +82,7 @@ jobs:
       - run: |
           environment=$(make -s env CLUSTER=kind)
           eval "$environment"
-          bash tests/first_steps.sh kind
+          bash tests/first_steps.sh kind "$UPGRADE"
+        env:
+          UPGRADE: ${{ matrix.upgrade }}
       - run: make down CLUSTER=kind

@@ -26,9 +26,11 @@ from consul_cluster.changes.update import Update, read_update
 from consul_cluster.checks import check_declaration
 from consul_cluster.consul.acl_tokens import METRICS, all_tokens
 from consul_cluster.consul.merged_config import unequal_limits
+from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import COMPONENT_TYPE, PROJECT
 from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import create_health_check
+from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.peer_watch import create_peer_watch
 from consul_cluster.jobs.preflight import create_preflight
 from consul_cluster.jobs.snapshots import create_snapshot_cron_jobs, create_snapshot_job, create_snapshot_scripts
@@ -144,6 +146,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         create_cluster_dns(cluster, services, steps.next(healthy))
         create_mesh_gateway(cluster, acl, steps.next(healthy, *closed))
         create_peer_watch(cluster, files, acl, steps.next(healthy))
+        create_logout(cluster, files, acl, steps.next(healthy))
 
         parts = Parts(cluster, keys, authority, certificates, files, services, issued)
         Outputs.__init__(self, **hide(settings, output_values(parts)))
@@ -153,6 +156,13 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
 def _warnings(settings: Settings, update: Update, given: Mapping[int, GivenCa], now: datetime) -> Iterator[str]:
     if not update.creates:
         yield from (f"{PROJECT}:{each.key}{each.path}: {each.reason}" for each in settings.doubtful())
+    if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
+        yield warning
+    if settings.would_expose_keys and not settings.closes_connect_api:
+        yield (
+            f"{PROJECT}:connectNativeApi: with `open`, callers without a token can read the mesh's private keys: "
+            "docs/security.md, Advisories"
+        )
     yield from expiring_cas(given, now + timedelta(hours=settings.certificate_renewal_hours))
     if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
         yield (

@@ -13,6 +13,7 @@ from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.applications.admission import pod_additions
+from consul_cluster.image_references import tag_version
 from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
@@ -35,6 +36,19 @@ from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import Stack
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
+
+OLD_ENVOY = "envoyproxy/envoy:v1.35.9"
+
+# An application that speaks HTTP/2 at port 8080, and never ends its answer: BusyBox behind an Envoy.
+ENDLESS_ANSWER = r"""
+    trap exit TERM
+    nc -ll -p 8081 -e sh -c 'printf "HTTP/1.1 200 OK\r\n\r\n"; exec cat /dev/zero' & wait
+"""
+HTTP2_IN_FRONT = [
+    *("envoy", "--disable-hot-restart", "--concurrency", "1", "--config-yaml"),
+    Path(__file__).with_name("http2_source.yaml").read_text(),
+]
+READ_STREAM = "curl --silent --fail --http2-prior-knowledge 127.0.0.1:5432"
 
 
 @pytest.fixture(scope="module")
@@ -130,6 +144,52 @@ def test_the_typed_function_and_an_instance_that_is_not_healthy(mesh: Consul, co
         wait_for("healthy instance", lambda: healthy_proxies(consul, "typed") == ["typed"])
         mesh.run("typed", "sh", "-c", "rm /tmp/health")
         wait_for("critical instance", lambda: not healthy_proxies(consul, "typed"))
+
+
+@pytest.mark.skipif(tag_version(toolchain.CONSUL_IMAGE) >= (2, 1), reason="CONSUL_BINARY needs no upgrade to 2.1")
+def test_an_upgrade_of_consul_waits_for_the_envoys(mesh: Consul, stack: Stack) -> None:
+    sidecar = mesh_sidecar(namespace=E2E_NAMESPACE, image=toolchain.CONSUL_IMAGE, envoy_image=OLD_ENVOY)
+    outdated = application("outdated", mesh="true")
+    outdated["metadata"]["labels"] |= sidecar.labels
+    outdated["spec"] |= pod_additions(sidecar)
+    outdated["spec"]["terminationGracePeriodSeconds"] = 1
+    with stack.configured(stack.settings | {"image": "hashicorp/consul:2.1.0"}):
+        with running(mesh, account("outdated"), workload("Deployment", outdated)):
+            name = wait_for("pod", lambda: mesh.objects("pods", "--selector=app=outdated"))[0]["metadata"]["name"]
+            assert f"it needs Envoy 1.37 or later, and an older one is in mesh/{name}. " in stack.refused()
+        wait_for("end of the pod", lambda: not mesh.objects("pods", "--selector=app=outdated"))
+        assert "Envoy" not in stack.preview()
+
+
+def test_a_stalled_reader_of_a_large_stream_keeps_envoy_within_its_memory(mesh: Consul, consul: Consul) -> None:
+    def peak_mib(name: str) -> float:
+        metrics = mesh.run(name, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
+        return float(re.findall("^envoy_server_memory_physical_size{.* ([0-9]+)$", metrics, re.MULTILINE)[0]) / 2**20
+
+    # By default, Envoy ends a request after 15 s.
+    entries = {"service-defaults": {"Protocol": "http2", "LocalRequestTimeoutMs": 300_000}}
+    entries["service-resolver"] = {"RequestTimeout": "5m"}
+    for kind, keys in entries.items():
+        consul.consul("config", "write", "-", stdin=json.dumps({"Kind": kind, "Name": "echo", **keys}))
+    source = application("echo", port="8080", mesh="true")
+    source["spec"]["containers"][0] |= {"image": toolchain.ENVOY_IMAGE, "command": HTTP2_IN_FRONT}
+    (serving,) = application("echo", ["sh", "-c", ENDLESS_ANSWER])["spec"]["containers"]
+    source["spec"]["containers"].insert(0, serving | {"name": "source"})
+    with running(mesh, account("echo"), account("batch"), source, application("batch", IDLE, mesh="echo:5432")):
+        wait_for("stream", lambda: mesh.run("batch", "sh", "-c", f"{READ_STREAM} | head -c 1"))
+        with ThreadPoolExecutor() as pool:
+            read = pool.submit(mesh.run, "batch", "sh", "-c", f"{READ_STREAM} | (sleep 20; head -c {2**30} | wc -c)")
+            peaks = []
+            while not read.done():
+                peaks += [peak_mib("batch"), peak_mib("echo")]
+        print(f"Envoy used at most {max(peaks):.0f} MiB")
+        assert int(read.result()) == 2**30
+        assert 0 < min(peaks) <= max(peaks) < 128
+        for name in ("batch", "echo"):
+            restarts = mesh.kubectl("get", "pod", name, "--output=jsonpath={.status..restartCount}")
+            assert {*restarts.split()} == {"0"}
+    for kind in reversed(entries):
+        consul.consul("config", "delete", f"-kind={kind}", "-name=echo")
 
 
 def test_prometheus_reads_the_metrics_and_nobody_a_token(mesh: Consul, consul: Consul) -> None:

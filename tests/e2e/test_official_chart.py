@@ -13,12 +13,15 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.consul_versions import MAINTAINED
+from consul_cluster.image_references import tag_version
 from tests.support.applications import account, tried
 from tests.support.chart_values import chart_values
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import PROJECT_DIR, Stack
+from tools import toolchain
 
 NAMESPACE = "consul-gateways"
 VALUES = chart_values(E2E_NAMESPACE)
@@ -129,14 +132,15 @@ def reviewer_objects() -> list[dict[str, Any]]:
 
 @pytest.fixture(scope="module")
 def chart(stack: Stack) -> Iterator[Chart]:
-    """Yield the chart's namespace, which the stack has created without a restart of an agent."""
+    """Yield the chart's namespace, which the stack has created. Its servers give nobody the keys of a gateway."""
     consul, namespace = Consul(stack.kubeconfig, E2E_NAMESPACE), Consul(stack.kubeconfig, NAMESPACE)
-    before = consul.uids()
     ca = {"secret": {"secretName": CA["secretName"], "items": [{"key": CA["secretKey"], "path": "tls.crt"}]}}
     # Without other logins, only this setting lets the servers call Kubernetes' API.
     with stack.configured(stack.settings | {"chartNamespace": NAMESPACE, "registerPods": False}):
         stack.up()
-        assert consul.uids() == before
+        leaf = "127.0.0.1:8500/v1/agent/connect/ca/leaf/gateway"
+        refused = consul.run("consul-0", "curl", "--silent", leaf)
+        assert ("blocked by agent configuration" in refused) is (tag_version(toolchain.CONSUL_IMAGE) < MAINTAINED)
         accounts = map(account, (CONTROLLER, GATEWAY, "web"))
         with running(namespace, *reviewer_objects(), *accounts, pod("caller", IDLE, volumes={"/ca": ca})):
             yield Chart(namespace)
@@ -245,6 +249,7 @@ def test_a_rotation_replaces_the_token_and_without_the_setting_calls_time_out(
     assert [first == second, chart.status("acl/roles", first), chart.status("acl/roles", second)] == [False, 200, 200]
     # The stack's Jobs have kept the chart's auth methods, policies and nodes.
     check_gateway_starts(chart)
+    assert consul.uids() == before
 
     update(serviceKeys=[1, 2], chartNamespace="")
     assert "NotFound" in chart.namespace.kubectl("get", "secret", TOKEN["secretName"], check=False)
@@ -258,4 +263,3 @@ def test_a_rotation_replaces_the_token_and_without_the_setting_calls_time_out(
     wait_for("answer", lambda: chart.status("acl/roles", chart.token()) == 200)
     assert chart.status("acl/roles", second) == 403
     check_gateway_starts(chart)
-    assert consul.uids() == before

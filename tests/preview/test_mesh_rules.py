@@ -13,6 +13,12 @@ def test_an_unknown_service_is_a_warning_and_an_impossible_one_an_error(stack: S
     assert 'intentions.web[0] = "consul" cannot be used' in stack.preview(check=False)
 
 
+def test_open_keys_are_a_warning(stack: Stack) -> None:
+    open_mesh = {"meshNamespaces": ["shop"], "connectNativeApi": "open", "image": "hashicorp/consul:1.22.7"}
+    stack.configure(stack.settings | REGISTERING | open_mesh)
+    assert "can read the mesh's private keys" in " ".join(stack.preview().split())
+
+
 def test_numbers_and_wildcards_reach_the_job(stack: Stack) -> None:
     splitter = {"Kind": "service-splitter", "Name": "api", "Splits": [{"Weight": 99.5}, {"Weight": 0.5}]}
     stack.configure(stack.settings | {"intentions": {"*": ["*"]}, "configEntries": [splitter]})

@@ -15,10 +15,11 @@ from tools import toolchain
 
 
 @pytest.mark.parametrize("name", ["dev", "prod"])
-def test_the_stacks_of_this_repository_preview_without_warnings(stack: Stack, name: str) -> None:
+def test_the_stacks_of_this_repository_preview_with_no_warning_but_about_consul(stack: Stack, name: str) -> None:
     stack.configure(settings_of(name))
     printed = stack.preview()
-    assert "warning" not in printed
+    warnings = {line.partition("warning: ")[2] for line in printed.splitlines() if "warning: " in line}
+    assert [" gets no more security fixes" in each for each in warnings] == ([True] if name == "prod" else [])
     assert "error" not in printed
     assert planned(stack) == planned(stack)
 

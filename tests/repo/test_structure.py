@@ -26,14 +26,14 @@ OWN = {"components", *MAY_IMPORT["tools"], *MAY_IMPORT["plugin"], *MAY_IMPORT["p
 
 # The parts of the package. Each imports only parts above it.
 PARTS = [
-    *("identity", "quorum", "image_references", "settings", "naming"),
+    *("identity", "quorum", "image_references", "consul_versions", "settings", "naming"),
     *("order", "changes", "cluster", "kubernetes", "trust", "storage"),
     *("consul", "network", "agents", "jobs", "monitoring", "applications"),
     *("outputs", "secret_settings", "checks", "component", "operations"),
 ]
 
 # Parts that need nothing of Pulumi but to recognize an output, and the error that it shows without a traceback.
-PURE = ["identity", "image_references", "naming", "quorum", "kubernetes/scripts", "settings"]
+PURE = ["identity", "image_references", "consul_versions", "naming", "quorum", "kubernetes/scripts", "settings"]
 
 # Names that say what a file is in its folder.
 CONVENTIONAL = {"__init__.py", "__main__.py", "cli.py", "errors.py"}

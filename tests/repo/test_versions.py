@@ -8,10 +8,13 @@ from consul_cluster.settings import Settings
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.addons import STORAGE_CLASS
+from tools.toolchain.parts import DEFAULT_CONSUL_VERSION
 
 
-def test_the_default_image_is_the_consul_that_tests_run_on() -> None:
-    assert Settings.model_fields["image"].default == toolchain.CONSUL_IMAGE
+def test_the_default_images_are_those_that_tests_run_on() -> None:
+    assert Settings.model_fields["image"].default == f"hashicorp/consul:{DEFAULT_CONSUL_VERSION}"
+    assert Settings.model_fields["envoy_image"].default == toolchain.ENVOY_IMAGE
+    assert f"image: {toolchain.ENVOY_IMAGE}\n" in (PROJECT_DIR / "examples" / "mesh" / "ingress.yaml").read_text()
 
 
 def test_the_provisioners_storage_class_is_that_of_production() -> None:

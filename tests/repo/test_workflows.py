@@ -93,7 +93,7 @@ def test_make_targets_exist() -> None:
 
 @pytest.mark.parametrize("workflow", WORKFLOWS, ids=lambda path: path.stem)
 def test_each_job_runs_all_stacks_and_dev_only_without_secrets(workflow: Path) -> None:
-    runs = {name: job for name, job in jobs(workflow).items() if "strategy" in job and name != "area"}
+    runs = {name: job for name, job in jobs(workflow).items() if "strategy" in job and name not in ("area", "kind")}
     assert runs or workflow.stem in ("release", "tests")
     for name, job in runs.items():
         expected = [stack for stack in STACKS if stack != "dev"] if has_secrets(job) else STACKS

@@ -19,6 +19,8 @@ from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_E
 LABELS = {MESH: "true"}
 """The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
 
+CONTAINER = "consul-envoy"
+
 STATUS_PORT_NAME = "envoy-status"
 
 _BOOTSTRAP = "envoy.yaml"
@@ -101,7 +103,7 @@ def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict
     }
     arguments = [str(word) for option, value in options.items() for word in (f"--{option}", value)]
     return {
-        "name": "consul-envoy",
+        "name": CONTAINER,
         "image": image,
         "restart_policy": "Always",
         "command": ["envoy", "--disable-hot-restart", *arguments],

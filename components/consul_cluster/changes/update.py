@@ -63,6 +63,8 @@ class Update:
     """The addresses of load balancers that servers may advertise, by the server's name."""
     left_mesh: tuple[str, ...] = ()
     """The namespaces that this update takes out of `mesh_namespaces`."""
+    servers_uid: str = ""
+    """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     has_namespace: bool = False
     """Whether an earlier update has created the namespace."""
     filled_secrets: bool = False
@@ -137,6 +139,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
             attempt, servers = attempt + 1, settings.server_replicas
     starts_over = attempt > 1 and not healthy
     unfinished = healthy and generations(mark.confirmed(before)) != generations(confirmed)
+    stateful_sets = objects_in(state, "kubernetes:apps/v1:StatefulSet", name, namespace)
     return Update(
         healthy=healthy,
         prepares=healthy and _prepares(settings, confirmed),
@@ -169,6 +172,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
         left_mesh=tuple(each for each in before.get("meshNamespaces", ()) if each not in settings.mesh_namespaces),
+        servers_uid=next((each["metadata"].get("uid", "") for each in stateful_sets), ""),
         has_namespace=has_namespace,
         filled_secrets=any(objects_in(state, _SECRET_PATCH, name, namespace)),
         adopts=adopts,

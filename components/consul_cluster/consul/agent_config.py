@@ -8,6 +8,7 @@ import uuid
 from collections.abc import Mapping
 from typing import Any
 
+from consul_cluster.image_references import tag_version
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, quantity
 from consul_cluster.settings.consul_settings import DEFAULT_VALUE_BYTES
@@ -29,9 +30,20 @@ STATUS_PORT = 20001
 CLIENT_TLS_PORTS = (HTTPS_PORT, GRPC_TLS_PORT)
 SERVER_TLS_PORTS = (*CLIENT_TLS_PORTS, SERVER_RPC_PORT)
 
-# Concurrent connections from one client address. Consul has the same default for HTTP. Its default for RPC, 100,
-# could be too few if several clients share an address.
+# Concurrent connections from one client address. Consul has the same default for HTTP. Its default for RPC and gRPC,
+# 100, could be too few if several clients share an address.
 MAX_CONNECTIONS = 200
+
+# The first versions that know a key of `limits`. An unknown key stops an agent.
+_LIMITS_GRPC_CONNECTIONS = (2, 0, 3)
+_LIMITS_BODIES = (2, 1)
+
+# From 2.0.4 on, a server also closes an RPC stream that is idle for so long, and the next call of its client fails:
+# https://github.com/hashicorp/consul/issues/23923
+_RPC_HANDSHAKE_SECONDS = 30
+
+# The routes for Connect-native programs: docs/security.md, Advisories.
+_CONNECT_API = "/v1/agent/connect/"
 
 # How long servers may have no leader before a script assumes that no majority is left to elect one. With the multiplier
 # 1, Consul's time-outs of heartbeats and of elections are 1 s. Raft waits one to two times as long for each
@@ -177,7 +189,11 @@ def stable_client_config(client: str, address: str) -> dict[str, Any]:
 
 def default_config(settings: Settings) -> dict[str, Any]:
     """Return the keys of all agents for which the cluster's owner may set other values."""
-    limits = {"http_max_conns_per_client": MAX_CONNECTIONS, "rpc_max_conns_per_client": MAX_CONNECTIONS}
+    protocols = ["http", "rpc", *(["grpc"] if tag_version(settings.image) >= _LIMITS_GRPC_CONNECTIONS else [])]
+    limits: dict[str, Any] = {f"{protocol}_max_conns_per_client": MAX_CONNECTIONS for protocol in protocols}
+    limits["rpc_handshake_timeout"] = f"{_RPC_HANDSHAKE_SECONDS}s"
+    if (sizes := size_limits(settings)) and tag_version(settings.image) >= _LIMITS_BODIES:
+        limits["http_max_request_body_size"] = max(sizes.values())
     if not settings.stable_clients:
         return {"limits": limits}
     # A client has time to restart before it is found dead. Gossip then needs as long to find a dead server, so calls to
@@ -195,6 +211,11 @@ def size_limits(settings: Settings) -> dict[str, int]:
     """
     size = int(quantity(settings.max_value_size))
     return {"kv_max_value_size": size, "txn_max_req_len": 2 * size} if size > DEFAULT_VALUE_BYTES else {}
+
+
+def closed_routes(settings: Settings) -> dict[str, Any]:
+    """Return the stanza with the routes of the API that an agent refuses; nothing if there are none."""
+    return {"http_config": {"block_endpoints": [_CONNECT_API]}} if settings.closes_connect_api else {}
 
 
 # Consul's keys for metrics_sinks.
@@ -229,7 +250,8 @@ def _agent_config(settings: Settings, retry_join: str) -> dict[str, Any]:
         "disable_remote_exec": True,
         "enable_script_checks": False,
         "enable_local_script_checks": False,
-        "limits": {"https_handshake_timeout": "5s", "rpc_handshake_timeout": "5s", **size_limits(settings)},
+        "limits": {"https_handshake_timeout": "5s", **size_limits(settings)},
+        **closed_routes(settings),
         "telemetry": {"prometheus_retention_time": METRICS_RETENTION, "disable_hostname": True, **sinks},
         **({"log_json": True} if settings.log_json else {}),
         **({"recursors": [*settings.recursors]} if settings.recursors else {}),

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consul_cluster.consul.acl_tokens import acl_stanza
-from consul_cluster.consul.agent_config import size_limits, tls_stanza
+from consul_cluster.consul.agent_config import closed_routes, size_limits, tls_stanza
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 
@@ -27,6 +27,7 @@ def outside_config(settings: Settings, agent: str, gossip_key: str, token: str |
         # The servers issue the certificate for its calls.
         "auto_encrypt": {"tls": True},
         "tls": tls_stanza(_CA_FILE),
+        **closed_routes(settings),
     }
     if limits := size_limits(settings):
         config["limits"] = limits

@@ -10,6 +10,7 @@ from consul_cluster.agents.mounts import CONFIG_MOUNT, GOSSIP_MOUNT, MANAGEMENT_
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CONFIG_DIR, KEYRING, MANAGEMENT_DIR, RELOAD_MINUTES, election_seconds
+from consul_cluster.consul_versions import dotted
 from consul_cluster.image_references import oldest_source, tag_version
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job
@@ -65,7 +66,7 @@ def create_preflight(
             "KEYRING": KEYRING,
             "RELOAD_TIMEOUT": str(RELOAD_MINUTES * 60),
             "ELECTION_SECONDS": str(election_seconds(settings)),
-            "OLDEST_SOURCE": ".".join(map(str, oldest_source(tag_version(settings.image)))),
+            "OLDEST_SOURCE": dotted(oldest_source(tag_version(settings.image))),
             "ALLOW_DEGRADED": str(settings.allow_degraded).lower(),
             "STARTS_OVER": str(cluster.update.starts_over).lower(),
             **({"INTERRUPTIONS": str(interruptions)} if interruptions else {}),

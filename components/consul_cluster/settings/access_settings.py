@@ -11,7 +11,7 @@ from pydantic import AfterValidator
 from consul_cluster.settings.access_rules import ACCESS_ALLOWED, AccessToken, Account
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN
-from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded
+from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded, rolling
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import Label, OptionalLabel, Word, at_most, distinct, matching, only
@@ -113,7 +113,10 @@ class AccessSettings(Topic):
             purpose="The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and "
             "it gets a Secret with the CA certificate and a token that may change ACLs",
             allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
-            change=Change("in place, restarts no pod; removing it revokes the token and keeps the namespace"),
+            change=rolling(
+                "in place, or a rolling update if it changes what `connectNativeApi: auto` does; removing it revokes "
+                "the token and keeps the namespace"
+            ),
         ),
     ] = ""
 

@@ -11,6 +11,7 @@ from typing import Self
 
 from pydantic import model_validator
 
+from consul_cluster.consul_versions import MAINTAINED, dotted, is_too_old, oldest_envoy
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings
@@ -85,6 +86,16 @@ class Settings(
     def envoy_namespaces(self) -> list[str]:
         """Return the namespaces in which Envoys run."""
         return [*self.mesh_namespaces, *([self.namespace] if self.has_mesh_gateway else [])]
+
+    @property
+    def closes_connect_api(self) -> bool:
+        """Return whether agents close the API for Connect-native programs."""
+        return self.would_expose_keys if self.connect_native_api == "auto" else self.connect_native_api == "closed"
+
+    @property
+    def would_expose_keys(self) -> bool:
+        """Return whether that API would give the keys of a mesh to anybody. An unknown version counts as old."""
+        return bool(self.mesh_namespaces or self.chart_namespace) and tag_version(self.image) < MAINTAINED
 
     def switches_off(self, stanza: str) -> bool:
         """Return whether `server_config` disables a feature of Consul, such as `peering`."""
@@ -202,6 +213,9 @@ class Settings(
     def doubtful(self) -> Iterator[Problem]:
         """Yield the values that may not be what somebody meant. A running cluster may keep them."""
         yield from super().doubtful()
+        if self.mesh_namespaces and is_too_old(self.envoy_image, self.image):
+            reason = f"with this image of Consul, the mesh needs Envoy {dotted(oldest_envoy(self.image))} or later"
+            yield self.problem("envoy_image", self.envoy_image)._replace(allowed="", reason=reason)
         for name, path, resources in (
             ("server_resources", "", self.server_resources),
             ("client_resources", "", self.client_resources),

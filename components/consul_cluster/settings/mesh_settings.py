@@ -1,13 +1,13 @@
 """The settings of the service mesh: where pods may join it, and their Envoy. Pure."""
 
-from typing import Annotated
+from typing import Annotated, Literal
 
-from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rolling
 from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
 
-DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.35.9"
-"""The newest Envoy that the default Consul supports: envoyextensions/xdscommon/ENVOY_VERSIONS in Consul's source."""
+DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.3"
+"""The Envoy that the tests run: docs/versions.md."""
 
 # A ResourceQuota may demand each of the four.
 DEFAULT_ENVOY_RESOURCES = Resources(
@@ -28,17 +28,29 @@ class MeshSettings(Topic):
             "is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy",
             allowed="a list of namespaces that are in clientNamespaces; no entry twice; needs aclEnabled, "
             "and registerPods or serviceLogins",
-            change=Change(
-                "in place, for pods that are created afterwards; removing an entry opens the ports of its pods, and "
-                "with `registerPods` Kubernetes refuses new pods with the annotation"
+            change=rolling(
+                "in place, for pods that are created afterwards; a rolling update if it changes what "
+                "`connectNativeApi: auto` does; removing an entry opens the ports of its pods, and with `registerPods` "
+                "Kubernetes refuses new pods with the annotation"
             ),
         ),
     ] = ()
+    connect_native_api: Annotated[
+        Literal["auto", "closed", "open"],
+        Setting(
+            purpose="Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. "
+            "Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these "
+            "versions if `meshNamespaces` or `chartNamespace` is set",
+            allowed="auto, closed or open",
+            change=ROLLING_UPDATE,
+        ),
+    ] = "auto"
     envoy_image: Annotated[
         Image,
         Setting(
             purpose="The image of the Envoy in the pods of the mesh",
-            allowed="an image with `envoy` in its PATH, and with the tag of a version or with a digest",
+            allowed="an image with `envoy` in its PATH, and with the tag of a version or with a digest; Envoy 1.34 or "
+            "later, 1.35 for Consul 2.0, 1.37 for Consul 2.1",
             change=_NEW_PODS,
         ),
     ] = DEFAULT_ENVOY_IMAGE

@@ -1,6 +1,7 @@
 """Other projects create clusters: the README's program in Python, and the example in YAML."""
 
 import os
+import re
 
 from tests.support.consul import Consul
 from tests.support.installed_package import documented_program, install, write_project
@@ -14,6 +15,8 @@ def test_the_readmes_program_creates_a_production_cluster_under_the_policies(clu
     program, _ = documented_program("README.md")
     project = write_project(tmp_path / "project", tmp_path / "venv", program)
     stack = Stack(tmp_path / "stack", kubeconfig=cluster.kubeconfig, project=project)
+    (command,) = re.findall("`pulumi (config set kubernetes:[^`]+)`", (PROJECT_DIR / "README.md").read_text())
+    stack.pulumi(*command.split())
     assert "Policies:" in stack.up("--policy-pack", str(PACK))
     consul = Consul(cluster.kubeconfig, "consul", stack.outputs()["managementToken"])
     consul.wait_healthy()

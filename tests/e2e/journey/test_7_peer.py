@@ -2,6 +2,8 @@
 
 import pytest
 
+from consul_cluster.consul_versions import MAINTAINED
+from consul_cluster.image_references import tag_version
 from tests.support.consul import wait_for
 from tests.support.mesh import STORES, no_call_fails, running_stores, with_mesh
 from tests.support.operations import consul_cluster
@@ -43,5 +45,7 @@ def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
 
 
 def test_the_journey_leaves_no_problem_and_no_drift(stack, west):
-    assert "No problems" in consul_cluster(stack, "status", stack.name)
+    status = consul_cluster(stack, "status", stack.name)
+    assert "No problems" in status
+    assert status.count("gets no more security fixes") == (tag_version(stack.settings["image"]) < MAINTAINED)
     stack.preview("--expect-no-changes")

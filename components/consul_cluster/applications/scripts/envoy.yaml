@@ -1,4 +1,4 @@
-# Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.35.0/api-v3/config/bootstrap/v3/bootstrap.proto. bootstrap.awk
+# Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.39.0/api-v3/config/bootstrap/v3/bootstrap.proto. bootstrap.awk
 # replaces each @NAME@ with that variable, and adds the cluster `application`. Reasons: applications/README.md.
 node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default } }
 admin: { address: { pipe: { path: admin.sock } } }

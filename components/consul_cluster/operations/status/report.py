@@ -6,7 +6,8 @@ from typing import Any
 
 from cryptography import x509
 
-from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
+from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
@@ -75,6 +76,8 @@ class Status(JsonModel):
     agents: Sequence[Agent]
     peers: Sequence[PeerStatus]
     problems: Sequence[str]
+    warnings: Sequence[str]
+    """What is worth knowing although the cluster is as declared. It does not change the exit code."""
 
 
 def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
@@ -96,7 +99,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         may_restart_servers=leader is not None and not answers.unready,
         keys={setting: cluster.generations(setting) for setting in KEY_SETTINGS},
         ca_expiry=ca_expiry,
-        snapshots_scheduled=bool(answers.cron_jobs),
+        snapshots_scheduled=cluster.naming.snapshot in answers.cron_jobs,
         last_snapshot=_last_success(answers, cluster.naming.snapshot),
         last_snapshot_test=_last_success(answers, cluster.naming.snapshot_test),
         agents=agents,
@@ -109,9 +112,10 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
             *([] if answers.formed else [f"The ConfigMap {cluster.naming.formed} is missing: run pulumi up"]),
             *_problems_of_keys(cluster, answers),
             *_problems_of_certificates(cluster, agents, ca_expiry, now),
-            *_problems_of_snapshots(cluster, answers, now),
+            *_problems_of_cron_jobs(cluster, answers, now),
             *peer_problems(cluster, peers),
         ],
+        warnings=sorted({*filter(None, map(unmaintained_warning, _images(answers)))}),
     )
 
 
@@ -221,12 +225,20 @@ def _problems_of_certificates(
         yield f"The certificate of the CA ends on {ca_expiry:%F}: run pulumi up, or renew your own CA (docs/own-ca.md)"
 
 
-def _problems_of_snapshots(cluster: RecordedCluster, answers: Answers, now: datetime) -> Iterator[str]:
+def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: datetime) -> Iterator[str]:
     for name, cron_job in answers.cron_jobs.items():
-        hours = int(cluster.settings["snapshotMaxAgeHours"])
+        if name == cluster.naming.logout:
+            hours, remedy = 1, "dead pods keep their tokens. Read the log of its last pod"
+        else:
+            hours, remedy = int(cluster.settings["snapshotMaxAgeHours"]), "docs/snapshots.md, Know that they work"
         since = _last_success(answers, name) or _time(cron_job["metadata"]["creationTimestamp"])
         if since < now - timedelta(hours=hours):
-            yield f"The CronJob {name} has not succeeded for {hours} h: docs/snapshots.md, Know that they work"
+            yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"
+
+
+def _images(answers: Answers) -> Iterator[str]:
+    for pod in answers.pods.values():
+        yield from (each["image"] for each in pod["spec"]["containers"] if each["name"] == AGENT)
 
 
 def _last_success(answers: Answers, cron_job: str) -> datetime | None:
@@ -285,6 +297,7 @@ def as_text(status: Status) -> str:
         "",
         *("  ".join(cell.ljust(width) for cell, width in zip(row, widths, strict=True)).rstrip() for row in rows),
         "",
+        *(f"Warning: {warning}" for warning in status.warnings),
         "Problems:" if status.problems else "No problems",
         *(f"- {problem}" for problem in status.problems),
     ]

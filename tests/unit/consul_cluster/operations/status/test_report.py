@@ -19,7 +19,7 @@ NOW = datetime.now(UTC)
 NAMES = ("consul-0", "consul-1", "consul-2", "consul-client-0")
 RUNNING = {
     "metadata": {},
-    "spec": {"nodeName": "node-1"},
+    "spec": {"nodeName": "node-1", "containers": [{"name": "consul", "image": "hashicorp/consul:1.22.6"}]},
     "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]},
 }
 ANSWER = AgentAnswer("1.22.6", False, True, 7, NOW + timedelta(days=90), "CN=consul", 20)
@@ -63,6 +63,20 @@ def test_a_healthy_cluster_has_no_problems() -> None:
     assert found.may_restart_servers
     assert [agent.name for agent in found.agents] == [*NAMES]
     assert "consul-1 leads; 3 of 3 voters are ready, and 1 more may fail" in as_text(found)
+
+
+def test_a_version_without_fixes_is_one_warning_and_no_problem() -> None:
+    *_, warning, last = as_text(status(cluster(), HEALTHY, NOW)).splitlines()
+    assert warning.startswith("Warning: Consul 1.22.6 gets no more security fixes")
+    assert last == "No problems"
+
+
+@pytest.mark.parametrize(("minutes", "named"), [(50, 0), (70, 1)])
+def test_a_logout_that_keeps_failing_is_a_problem(minutes: int, named: int) -> None:
+    cron_job = {"status": {"lastSuccessfulTime": (NOW - timedelta(minutes=minutes)).isoformat()}}
+    found = status(cluster(), replace(HEALTHY, cron_jobs={"consul-logout": cron_job}), NOW)
+    assert ["dead pods keep their tokens" in problem for problem in found.problems] == [True] * named
+    assert not found.snapshots_scheduled
 
 
 def test_a_daemon_set_has_the_clients_that_run() -> None:

@@ -1,0 +1,98 @@
+"""A caller without a token gets nothing from any route, and the token of a dead pod ends."""
+
+import json
+from collections.abc import Iterator
+
+import pytest
+
+from tests.support.applications import account, application, instances, log_out_dead_pods, tokens_of
+from tests.support.consul import Consul, wait_for
+from tests.support.mesh import no_call_fails
+from tests.support.pods import IDLE, pod, running
+from tests.support.routes import REPEATED, STREAMS, Call, answers, calls
+
+# What docs/security.md allows without a token.
+PUBLIC = {
+    "GET acl/replication",
+    "GET agent/version",
+    "GET catalog/datacenters",
+    "GET connect/ca/roots",
+    "GET status/leader",
+    "GET status/peers",
+}
+
+
+@pytest.fixture(scope="module")
+def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
+    """Yield the names of things that exist, among them a proxy whose certificate its client has."""
+
+    def api(path: str, *options: str):
+        get = ("curl", "--silent", "--fail", "--header", "@-", *options, f"127.0.0.1:8500/v1/{path}")
+        return json.loads(consul.run("consul-0", *get, stdin=f"X-Consul-Token: {consul.token}"))
+
+    proxy, *_ = instances(consul, "store-sidecar-proxy")
+    token, *_ = tokens_of(consul, "store")
+    session = api("session/create", "--request", "PUT")["ID"]
+    api("kv/private", "--request", "PUT", "--data", "value")
+    yield {
+        "service": "store",
+        "node": proxy["Node"]["Node"],
+        "proxy": proxy["Service"]["ID"],
+        "check": proxy["Service"]["Proxy"]["DestinationServiceID"] + ":sidecar",
+        "method": token["AuthMethod"],
+        "accessor": token["AccessorID"],
+        "policy": api("acl/policy/name/consul-cluster-dns")["ID"],
+        "query": api("query")[0]["ID"],
+        "session": session,
+        "key": "private",
+    }
+    api(f"session/destroy/{session}", "--request", "PUT")
+    api("kv/private", "--request", "DELETE")
+
+
+def gives_nothing(call: Call, status: int, text: str) -> bool:
+    """Return whether an answer is a refusal, or is empty. Consul leaves out what a token may not read."""
+    if status == 0:
+        return call.route in REPEATED
+    if status != 200:
+        refusals = ("Permission denied", "non-existent", "Intention not found", "failed to parse and validate JWT")
+        return status in (401, 403, 404) or any(refusal in text for refusal in refusals)
+    empty = text in ("", "[]", "{}", "null", '{"Node":null,"Services":null}') or '"Nodes":[],' in text
+    return empty and call.route.startswith("GET")
+
+
+@pytest.mark.parametrize("role", ["client", "server"])
+def test_only_the_public_routes_answer(consul: Consul, mesh: Consul, values: dict[str, str], role: str) -> None:
+    every = [*calls(values)]
+    reads = [call for call in every if call.route.startswith("GET") and not call.path.startswith(STREAMS)]
+    with running(mesh, pod("stranger", IDLE)):
+        caller = (mesh, "stranger", f"https://{consul.address(values['node'])}:8501")
+        if role == "server":
+            caller = (consul, "consul-0", "https://127.0.0.1:8501")
+        warmed = answers(*caller, reads, consul.token)
+        found = answers(*caller, every)
+        # The connection may close before the refusal of a snapshot arrives: https://github.com/hashicorp/consul/issues/6893
+        for _ in range(5):
+            cut = [call for call in every if "snapshot" in call.route and found[call][0] in (0, 500)]
+            found |= answers(*caller, cut) if cut else {}
+    assert sum(not gives_nothing(call, *answer) for call, answer in warmed.items()) > len(reads) / 2
+    given = {call.route: answer for call, answer in found.items() if not gives_nothing(call, *answer)}
+    assert given.keys() == PUBLIC, {route: given[route] for route in given.keys() - PUBLIC}
+    assert not any("PRIVATE KEY" in text for _, text in found.values())
+
+
+def test_a_dead_pod_is_logged_out_and_the_others_lose_no_call(consul: Consul, mesh: Consul) -> None:
+    def living() -> set[str]:
+        return {token["AccessorID"] for name in ("app", "store", "caller") for token in tokens_of(consul, name)}
+
+    doomed, before = application("doomed", port="8080"), living()
+    with running(mesh, account("doomed"), doomed):
+        wait_for("instance", lambda: instances(consul, "doomed"))
+        # Make the token's file unreadable, so that the sidecar cannot log out in its last 2 s.
+        sidecar = mesh.kubectl("get", "pod", "doomed", "--output=jsonpath={.spec.initContainers[0].name}")
+        mesh.kubectl("exec", "doomed", f"--container={sidecar}", "--", "chmod", "0", "header")
+        mesh.kubectl("delete", "pod", "doomed", "--force")
+    assert tokens_of(consul, "doomed")
+    with no_call_fails(mesh):
+        assert "Logged out mesh/doomed" in log_out_dead_pods(consul)
+    assert (tokens_of(consul, "doomed"), instances(consul, "doomed"), living()) == ([], [], before)

@@ -1,0 +1,127 @@
+"""What depends on the version of Consul: warnings, closed routes, limits, and the Envoys that it accepts."""
+
+from typing import Any
+
+import pytest
+
+from consul_cluster.applications.running_envoys import outdated_envoys, pods_with_old_envoy
+from consul_cluster.changes.update import Update
+from consul_cluster.consul.merged_config import agent_configs, refused_configs
+from consul_cluster.consul.outside_agents import outside_config
+from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Settings, SettingsError
+from tests.support.graph import development
+
+NAMING = Naming("consul", "consul")
+MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
+DIGEST = f"hashicorp/consul@sha256:{'0' * 64}"
+
+
+def consul(tag: str) -> str:
+    return f"hashicorp/consul:{tag}"
+
+
+def envoy(tag: str) -> str:
+    return f"envoyproxy/envoy:{tag}"
+
+
+def of_both_roles(settings: Settings, stanza: str) -> Any:
+    servers, clients = (config.get(stanza) for config in agent_configs(NAMING, settings).values())
+    assert servers == clients
+    return servers
+
+
+@pytest.mark.parametrize(
+    ("image", "warned"),
+    [
+        *((consul(tag), True) for tag in ("1.22.7", "1.22.7-ubi", "2.0.4", "2.0")),
+        ("my-enterprise.example/consul:1.22.7", True),
+        *((image, False) for image in (consul("2.1.0"), DIGEST, "hashicorp/consul-enterprise:1.21.19-ent")),
+    ],
+)
+def test_only_a_version_without_fixes_gets_a_warning(image: str, warned: bool) -> None:
+    assert bool(unmaintained_warning(image)) is warned
+
+
+@pytest.mark.parametrize(
+    ("changes", "closed"),
+    [
+        ({}, False),
+        (MESH, True),
+        ({"chart_namespace": "gateways"}, True),
+        (MESH | {"image": DIGEST}, True),
+        (MESH | {"image": consul("2.0.4")}, True),
+        (MESH | {"image": consul("2.1.0")}, False),
+        (MESH | {"connect_native_api": "open"}, False),
+        ({"image": consul("2.1.0"), "connect_native_api": "closed"}, True),
+    ],
+)
+def test_all_agents_close_the_api_with_the_keys(changes: dict[str, Any], closed: bool) -> None:
+    outside = {"server_addresses": ("10.0.8.1", "10.0.8.2", "10.0.8.3"), "outside_agents": {"vm": "10.0.9.5"}}
+    settings = development(**changes, **outside)
+    expected = {"block_endpoints": ["/v1/agent/connect/"]} if closed else None
+    assert of_both_roles(settings, "http_config") == expected
+    assert outside_config(settings, "vm", "key", "token").get("http_config") == expected
+
+
+@pytest.mark.parametrize(
+    ("tag", "size", "grpc", "body"),
+    [
+        ("1.22.7", "1Mi", None, None),
+        ("2.0.2", "1Mi", None, None),
+        ("2.0.3", "1Mi", 200, None),
+        ("2.1.0", "512Ki", 200, None),
+        ("2.1.0", "1Mi", 200, 2 * 2**20),
+    ],
+)
+def test_a_version_gets_only_the_limits_that_it_knows(tag: str, size: str, grpc: int | None, body: int | None) -> None:
+    limits = of_both_roles(development(image=consul(tag), max_value_size=size), "limits")
+    assert (limits.get("grpc_max_conns_per_client"), limits.get("http_max_request_body_size")) == (grpc, body)
+    assert limits["rpc_handshake_timeout"] == "30s"
+
+
+def test_the_owner_may_set_these_limits_and_other_keys_of_the_api() -> None:
+    own = {"limits": {"rpc_handshake_timeout": "2m"}, "http_config": {"read_timeout": "20m"}}
+    settings = development(**MESH, server_config=own, client_config=own)
+    assert [*refused_configs(NAMING, settings)] == []
+    assert of_both_roles(settings, "limits")["rpc_handshake_timeout"] == "2m"
+    assert of_both_roles(settings, "http_config").keys() == {"read_timeout", "block_endpoints"}
+
+
+@pytest.mark.parametrize(
+    ("tag", "too_old", "oldest"),
+    [("1.22.7", "v1.33.14", "1.34"), ("2.0.4", "v1.34.13", "1.35"), ("2.1.0", "v1.36.4", "1.37")],
+)
+def test_an_envoy_that_is_too_old_is_named(tag: str, too_old: str, oldest: str) -> None:
+    development(**MESH, image=consul(tag), envoy_image=envoy(f"v{oldest}.0")).check_new_cluster()
+    development(image=consul(tag), envoy_image=envoy(too_old)).check_new_cluster()
+    with pytest.raises(SettingsError, match=f"envoyImage = .*{too_old}.* needs Envoy {oldest} or later"):
+        development(**MESH, image=consul(tag), envoy_image=envoy(too_old)).check_new_cluster()
+
+
+def pod(name: str, image: str, container: str = "consul-envoy", phase: str = "Running") -> dict[str, Any]:
+    spec = {"initContainers": [{"name": container, "image": image}], "containers": []}
+    return {"metadata": {"namespace": "shop", "name": name}, "spec": spec, "status": {"phase": phase}}
+
+
+def test_only_envoys_of_the_mesh_that_may_still_run_count() -> None:
+    pods = [
+        pod("old", envoy("v1.35.9")),
+        pod("distroless", envoy("distroless-v1.35.9")),
+        pod("new", envoy("v1.37.0")),
+        pod("ended", envoy("v1.35.9"), phase="Succeeded"),
+        pod("own", envoy("v1.35.9"), container="edge"),
+    ]
+    assert [*pods_with_old_envoy(pods, consul("2.1.0"))] == ["shop/old", "shop/distroless"]
+
+
+def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(monkeypatch: pytest.MonkeyPatch) -> None:
+    warnings: list[str] = []
+    monkeypatch.setattr("pulumi.warn", warnings.append)
+    monkeypatch.setenv("PATH", "")
+    settings = development(**MESH, image=consul("2.1.0"), envoy_image=envoy("v1.35.9"))
+    assert [*outdated_envoys(NAMING, settings, Update(confirmed={"image": consul("2.1.0")}))] == warnings == []
+    (problem,) = outdated_envoys(NAMING, settings, Update(confirmed={"image": consul("1.22.7")}))
+    assert "needs Envoy 1.37 or later, and an older one is in envoyImage. Set image back" in problem.reason
+    assert warnings == ["Cannot check that all pods in the mesh have Envoy 1.37 or later: kubectl is not on the PATH"]
