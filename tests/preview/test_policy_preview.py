@@ -56,7 +56,8 @@ def test_a_preview_in_a_new_clone_leaves_no_files(stack: Stack, tmp_path: Path, 
     assert result.stdout.startswith(
         f"Preview of stack {name}: passed\nThe backend has no stack {name} yet, so everything is new.\n"
     )
-    assert re.search(r"\n\d+ to create; policy pack consul-cluster 1\.0\.0\n$", result.stdout)
+    warning = r"\n?.* gets no more security fixes.*\n" if name == "prod" else ""
+    assert re.search(rf"\n\d+ to create; policy pack consul-cluster 1\.0\.0\n{warning}$", result.stdout)
     assert comment.read_text().startswith(f"### ✅ Preview of stack `{name}`: passed")
     assert settings_files() == before
     assert list(temporary.iterdir()) == []
