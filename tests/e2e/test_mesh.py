@@ -22,6 +22,7 @@ from tests.support.mesh import (
     call,
     caller_and_stores,
     entries_of,
+    envoy_metrics,
     healthy_proxies,
     no_call_fails,
     one_of,
@@ -163,7 +164,7 @@ def test_an_upgrade_of_consul_waits_for_the_envoys(mesh: Consul, stack: Stack) -
 
 def test_a_stalled_reader_of_a_large_stream_keeps_envoy_within_its_memory(mesh: Consul, consul: Consul) -> None:
     def peak_mib(name: str) -> float:
-        metrics = mesh.run(name, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
+        metrics = envoy_metrics(mesh, name)
         return float(re.findall("^envoy_server_memory_physical_size{.* ([0-9]+)$", metrics, re.MULTILINE)[0]) / 2**20
 
     # By default, Envoy ends a request after 15 s.

@@ -63,8 +63,7 @@ def admitted(namespace: Consul, manifest: dict[str, Any]) -> dict[str, Any]:
 
 def instances(consul: Consul, service: str, query: str = "passing") -> list[dict[str, Any]]:
     """Return the answer of /v1/health/service."""
-    get = ("curl", "--silent", "--fail", "--header", "@-", f"127.0.0.1:8500/v1/health/service/{service}?{query}")
-    return json.loads(consul.run("consul-0", *get, stdin=f"X-Consul-Token: {consul.token}"))
+    return consul.api(f"health/service/{service}?{query}")
 
 
 @contextmanager

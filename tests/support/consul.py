@@ -150,6 +150,11 @@ class Consul:
         command = 'unset CONSUL_HTTP_TOKEN_FILE; read -r token; CONSUL_HTTP_TOKEN=$token exec consul "$@"'
         return self.run(pod, "sh", "-c", command, "consul", *arguments, check=check, stdin=f"{self.token}\n{stdin}")
 
+    def api(self, path: str, *options: str) -> Any:
+        """Call the first server's API with the token, and return its answer. `options` are curl's."""
+        curl = ("curl", "--silent", "--fail", "--header", "@-", *options, f"127.0.0.1:8500/v1/{path}")
+        return json.loads(self.run("consul-0", *curl, stdin=f"X-Consul-Token: {self.token}"))
+
     def members(self, pod: str = "consul-0") -> list[Member]:
         """Return all members that an agent knows, dead ones included. The command uses the pod's own token."""
         lines = [line.split() for line in self.run(pod, "consul", "members").splitlines()[1:]]

@@ -63,9 +63,14 @@ def healthy_proxies(consul: Consul, service: str) -> list[str]:
     return sorted(each["Service"]["Meta"]["pod-name"] for each in instances(consul, f"{service}-sidecar-proxy"))
 
 
+def envoy_metrics(namespace: Consul, pod: str) -> str:
+    """Return the metrics of a pod's Envoy, in Prometheus' format."""
+    return namespace.run(pod, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
+
+
 def refusals(namespace: Consul, pod: str) -> dict[str, int]:
     """Return the metrics of a pod's Envoy that the alert about refused configurations uses, by their names."""
-    metrics = namespace.run(pod, "sh", "-c", 'curl --silent --connect-to "::$HOSTNAME:" envoy:20001/metrics')
+    metrics = envoy_metrics(namespace, pod)
     found = Counter[str]()
     for name, count in re.findall(f"^({ENVOY_REFUSALS}){{.* ([0-9]+)$", metrics, re.MULTILINE):
         found[name] += int(count)

@@ -1,6 +1,5 @@
 """Watch the programs of docs/programs: their locks, their registrations, and their answers."""
 
-import json
 import time
 from collections import Counter
 from collections.abc import Generator, Mapping
@@ -29,8 +28,7 @@ INSTANCES = {"vault": 2, "postgres": 1, "hello": 1, "nomad-client": 1, "orders":
 
 def call(consul: Consul, path: str, *options: str) -> Any:
     """Return an answer of Consul's API. `options` are curl's."""
-    curl = ("curl", "--silent", "--fail", "--max-time", "3", "--header", "@-", *options, f"127.0.0.1:8500/v1/{path}")
-    return json.loads(consul.run("consul-0", *curl, stdin=f"X-Consul-Token: {consul.token}"))
+    return consul.api(path, "--max-time", "3", *options)
 
 
 def holder(consul: Consul, program: str) -> tuple[str, int]:

@@ -2,6 +2,8 @@
 
 import shutil
 import subprocess
+from collections.abc import Mapping
+from typing import Any
 
 
 def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
@@ -16,3 +18,9 @@ def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
     if result.returncode:
         raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
     return result.stdout
+
+
+def check_context(live: Mapping[str, Any], uid: str) -> None:
+    """Raise OSError unless an object that kubectl has read has the UID that the stack knows for it."""
+    if live["metadata"]["uid"] != uid:
+        raise OSError("kubectl's current context is another Kubernetes cluster than the stack's")

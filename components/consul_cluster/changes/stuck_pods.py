@@ -8,7 +8,7 @@ from typing import Any
 
 import pulumi
 
-from consul_cluster.changes.current_context import kubectl
+from consul_cluster.changes.current_context import check_context, kubectl
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
@@ -71,8 +71,7 @@ def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
     deadline = time.monotonic() + _WAIT_SECONDS
     while time.monotonic() < deadline:
         live = json.loads(_kubectl(metadata["namespace"], "get", "statefulset", metadata["name"], "--output=json"))
-        if live["metadata"]["uid"] != metadata["uid"]:
-            raise OSError("kubectl's current context is another Kubernetes cluster than the stack's")
+        check_context(live, metadata["uid"])
         if live["status"].get("observedGeneration", 0) >= generation:
             return live
         time.sleep(1)

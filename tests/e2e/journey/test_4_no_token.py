@@ -1,6 +1,5 @@
 """A caller without a token gets nothing from any route, and the token of a dead pod ends."""
 
-import json
 from collections.abc import Iterator
 
 import pytest
@@ -25,15 +24,10 @@ PUBLIC = {
 @pytest.fixture(scope="module")
 def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
     """Yield the names of things that exist, among them a proxy whose certificate its client has."""
-
-    def api(path: str, *options: str):
-        get = ("curl", "--silent", "--fail", "--header", "@-", *options, f"127.0.0.1:8500/v1/{path}")
-        return json.loads(consul.run("consul-0", *get, stdin=f"X-Consul-Token: {consul.token}"))
-
     proxy, *_ = instances(consul, "store-sidecar-proxy")
     token, *_ = tokens_of(consul, "store")
-    session = api("session/create", "--request", "PUT")["ID"]
-    api("kv/private", "--request", "PUT", "--data", "value")
+    session = consul.api("session/create", "--request", "PUT")["ID"]
+    consul.api("kv/private", "--request", "PUT", "--data", "value")
     yield {
         "service": "store",
         "node": proxy["Node"]["Node"],
@@ -41,13 +35,13 @@ def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
         "check": proxy["Service"]["Proxy"]["DestinationServiceID"] + ":sidecar",
         "method": token["AuthMethod"],
         "accessor": token["AccessorID"],
-        "policy": api("acl/policy/name/consul-cluster-dns")["ID"],
-        "query": api("query")[0]["ID"],
+        "policy": consul.api("acl/policy/name/consul-cluster-dns")["ID"],
+        "query": consul.api("query")[0]["ID"],
         "session": session,
         "key": "private",
     }
-    api(f"session/destroy/{session}", "--request", "PUT")
-    api("kv/private", "--request", "DELETE")
+    consul.api(f"session/destroy/{session}", "--request", "PUT")
+    consul.api("kv/private", "--request", "DELETE")
 
 
 def gives_nothing(call: Call, status: int, text: str) -> bool:
