@@ -7,7 +7,7 @@ from typing import Any
 import pulumi
 
 from consul_cluster.applications.envoy import CONTAINER
-from consul_cluster.changes.current_context import check_context, kubectl
+from consul_cluster.changes.current_context import check_uid, kubectl
 from consul_cluster.changes.update import Update, is_connected
 from consul_cluster.consul_versions import dotted, is_too_old, oldest_envoy
 from consul_cluster.naming import Naming
@@ -57,6 +57,6 @@ def _pods(naming: Naming, settings: Settings, update: Update) -> Iterator[Mappin
 
     if not is_connected():
         raise OSError("this preview does not read from Kubernetes")
-    check_context(get(naming.namespace, "statefulset", naming.name), update.servers_uid)
+    check_uid(get(naming.namespace, "statefulset", naming.name), update.servers_uid)
     for namespace in settings.envoy_namespaces:
         yield from get(namespace, "pods")["items"]

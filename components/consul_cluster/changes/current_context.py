@@ -20,7 +20,7 @@ def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
     return result.stdout
 
 
-def check_context(live: Mapping[str, Any], uid: str) -> None:
+def check_uid(live: Mapping[str, Any], uid: str) -> None:
     """Raise OSError unless an object that kubectl has read has the UID that the stack knows for it."""
     if live["metadata"]["uid"] != uid:
         raise OSError("kubectl's current context is another Kubernetes cluster than the stack's")

@@ -8,7 +8,7 @@ from typing import Any
 
 import pulumi
 
-from consul_cluster.changes.current_context import check_context, kubectl
+from consul_cluster.changes.current_context import check_uid, kubectl
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
@@ -71,7 +71,7 @@ def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
     deadline = time.monotonic() + _WAIT_SECONDS
     while time.monotonic() < deadline:
         live = json.loads(_kubectl(metadata["namespace"], "get", "statefulset", metadata["name"], "--output=json"))
-        check_context(live, metadata["uid"])
+        check_uid(live, metadata["uid"])
         if live["status"].get("observedGeneration", 0) >= generation:
             return live
         time.sleep(1)
