@@ -5,6 +5,7 @@ from typing import Any, cast
 
 import pulumi
 
+from consul_cluster.engine.values import has_unknown_text
 from consul_cluster.settings import Problem, Settings, SettingsError
 from consul_cluster.settings.parsing import holds_output
 
@@ -17,9 +18,7 @@ def settings_from(inputs: pulumi.Inputs) -> Settings:
     Raises SettingsError, which names every argument that cannot be used. Settings are validated before the first
     resource is registered, so an argument cannot be an output of another resource.
     """
-    # The engine passes a text for an output that is not known yet.
-    unknown = pulumi.runtime.rpc.UNKNOWN
-    outputs = [key for key, value in inputs.items() if holds_output(value) or unknown in str(value)]
+    outputs = [key for key, value in inputs.items() if holds_output(value) or has_unknown_text(value)]
     problems = [Problem(key, "(an output)", _PLAIN) for key in outputs]
     if problems:
         raise SettingsError(problems)

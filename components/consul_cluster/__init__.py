@@ -4,9 +4,9 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from consul_cluster.applications.envoy import mesh_sidecar
-    from consul_cluster.applications.sidecar import Sidecar, registration_sidecar
+    from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
     from consul_cluster.component import ConsulCluster
+    from consul_cluster.mesh.envoy import mesh_sidecar
     from consul_cluster.outputs import Outputs
     from consul_cluster.settings import Settings, SettingsError
 
@@ -17,9 +17,9 @@ _MODULES = {
     "Outputs": "outputs",
     "Settings": "settings",
     "SettingsError": "settings",
-    "Sidecar": "applications.sidecar",
-    "mesh_sidecar": "applications.envoy",
-    "registration_sidecar": "applications.sidecar",
+    "Sidecar": "catalog.sidecar",
+    "mesh_sidecar": "mesh.envoy",
+    "registration_sidecar": "catalog.sidecar",
 }
 
 

@@ -5,12 +5,12 @@ from datetime import datetime
 
 import pulumi
 
-from consul_cluster.applications.official_chart import shared_namespace
-from consul_cluster.applications.running_envoys import outdated_envoys
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
+from consul_cluster.mesh.official_chart import shared_namespace
+from consul_cluster.mesh.running_envoys import outdated_envoys
 from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import Settings, SettingsError

@@ -16,11 +16,11 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.applications.cluster_dns import coredns_block
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
 from consul_cluster.consul.agent_config import HTTPS_PORT, render
 from consul_cluster.consul.outside_agents import outside_config
+from consul_cluster.dns.cluster_dns import coredns_block
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
 from consul_cluster.network.services import Services, dns_host

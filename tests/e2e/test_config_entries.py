@@ -1,4 +1,4 @@
-"""Intentions and config entries follow the settings. tests/preview/test_apply_entries.py has the script's cases."""
+"""Intentions and config entries follow the settings. tests/pods/test_apply_entries.py has the script's cases."""
 
 import json
 import re

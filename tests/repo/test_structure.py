@@ -27,9 +27,9 @@ OWN = {"components", *MAY_IMPORT["tools"], *MAY_IMPORT["plugin"], *MAY_IMPORT["p
 # The parts of the package. Each imports only parts above it.
 PARTS = [
     *("identity", "quorum", "image_references", "consul_versions", "settings", "naming"),
-    *("order", "changes", "cluster", "kubernetes", "trust", "storage"),
-    *("consul", "network", "agents", "jobs", "monitoring", "applications"),
-    *("outputs", "secret_settings", "checks", "component", "operations"),
+    *("engine", "changes", "cluster", "kubernetes", "trust", "storage"),
+    *("consul", "network", "agents", "jobs", "monitoring", "catalog", "mesh", "dns"),
+    *("outputs", "secret_settings", "checks", "update_warnings", "phases", "component", "operations"),
 ]
 
 # Parts that need nothing of Pulumi but to recognize an output, and the error that it shows without a traceback.
@@ -107,6 +107,12 @@ def test_pure_parts_need_no_pulumi(part: str) -> None:
     assert files
     used = {module for path in files for module in imported(path) if module.startswith("pulumi")}
     assert used <= {"pulumi", "pulumi.Output", "pulumi.RunError"}
+
+
+def test_only_the_engine_uses_the_internals_of_pulumi() -> None:
+    internals = re.compile(r"pulumi\.runtime\b(?!\.is_dry_run)|pulumi\.UNKNOWN|\.future\(|PULUMI_OPTION")
+    files = [PROJECT_DIR / "__main__.py", *sources(PACKAGE), *sources(PROJECT_DIR / "plugin")]
+    assert {path.parent for path in files if internals.search(path.read_text())} == {PACKAGE / "engine"}
 
 
 def test_tests_do_not_import_other_tests() -> None:

@@ -2,7 +2,6 @@
 
 import json
 import os
-import shlex
 import signal
 import socket
 import ssl
@@ -16,9 +15,8 @@ from uuid import uuid4
 import httpx
 
 from tests.support.consul import wait_for
-from tests.support.scripts import write_program
+from tests.support.image import image_path, run_in_image
 from tools import toolchain
-from tools.toolchain import shared_libraries
 
 TOKEN = str(uuid4())
 
@@ -37,26 +35,21 @@ class DevAgent:
     process: subprocess.Popen[bytes]
 
     @property
-    def shell(self) -> Path:
-        return self.folder / "bin" / "sh"
-
-    @property
     def environment(self) -> dict[str, str]:
         return {
-            "PATH": f"{self.folder / 'bin'}:{toolchain.binary('consul').parent}:{os.environ['PATH']}",
+            "PATH": image_path(self.folder / "bin", busybox_shell=True),
             "TMPDIR": str(self.folder / "tmp"),
             "MANAGEMENT_DIR": str(self.folder / "management"),
             "CONSUL_HTTP_ADDR": str(self.api.base_url).removesuffix("/v1/"),
             "CONSUL_CACERT": str(ssl.get_default_verify_paths().cafile),
         }
 
-    def run(self, script: str, environment: dict[str, str]) -> tuple[int, str]:
-        """Return the exit code and the output of a script, which must leave no file and show no token."""
-        command, variables = [self.shell, "-c", script], environment | self.environment
-        result = subprocess.run(command, env=variables, capture_output=True, text=True, check=False, timeout=50)
-        assert (result.stderr, [*(self.folder / "tmp").iterdir()]) == ("", [])
-        assert TOKEN not in result.stdout
-        return result.returncode, result.stdout
+    def run(self, command: list[str], environment: dict[str, str]) -> tuple[int, str]:
+        """Return the exit code and the output of a command, which must leave no file and show no token."""
+        code, said = run_in_image(self.folder / "bin", command, environment | self.environment)
+        assert [*(self.folder / "tmp").iterdir()] == []
+        assert TOKEN not in said
+        return code, said
 
 
 @contextmanager
@@ -69,19 +62,11 @@ def in_background(command: list[str | Path], **options) -> Generator[subprocess.
             os.killpg(process.pid, signal.SIGKILL)
 
 
-def _link_jq(folder: Path) -> None:
-    """Put the jq of Consul's image into a folder."""
-    root = toolchain.part_folder("curl") / "root"
-    write_program(folder, "jq", f'exec {shlex.join(shared_libraries.loader(root))} "{root}/usr/bin/jq" "$@"')
-
-
 @contextmanager
 def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
     for name in ("bin", "tmp", "management"):
         (folder / name).mkdir(parents=True)
     (folder / "management" / "token").write_text(TOKEN)
-    subprocess.run([toolchain.binary("busybox"), "--install", "-s", folder / "bin"], check=True)
-    _link_jq(folder / "bin")
     ports = dict(zip(("http", "server", "serf_lan", "grpc_tls"), free_ports(4), strict=True))
     config = {
         "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),

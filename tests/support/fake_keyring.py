@@ -6,7 +6,6 @@ The file `members.json` beside it has a keyring for each member: a list of keys,
 """
 
 import json
-import re
 import sys
 from pathlib import Path
 
@@ -71,9 +70,8 @@ def answer(folder: Path, method: str, body: str) -> tuple[int, str]:
 
 if __name__ == "__main__":
     folder = Path(sys.argv[0]).parent
-    config = sys.stdin.read()
-    (data,) = re.findall(r'^data = "(.*)"$', config, re.MULTILINE) or [""]
-    (folder / "header").write_text("".join(re.findall(r'^header = "(.*)"$', config, re.MULTILINE)))
-    code, said = answer(folder, sys.argv[sys.argv.index("--request") + 1], data.replace('\\"', '"'))
+    (folder / "header").write_text(sys.stdin.read())
+    method = sys.argv[sys.argv.index("--request") + 1] if "--request" in sys.argv else "GET"
+    code, said = answer(folder, method, "" if method == "GET" else Path("/dev/fd/3").read_text())
     print(said)
     sys.exit(code)

@@ -32,3 +32,12 @@ def fake_clock(folder: Path) -> None:
     now = f"echo >> {folder}/ticks; echo $(({CLOCK_START} + $(wc -l < {folder}/ticks)))"
     write_program(folder, "date", f'case "$*" in *-d*) exec /bin/date "$@" ;; *) {now} ;; esac')
     write_program(folder, "sleep", "")
+
+
+def quick_clock(folder: Path) -> None:
+    """Make `sleep` take at most 0.1 s, and add its whole seconds to what `date +%s` prints."""
+    folder.mkdir(exist_ok=True)
+    (folder / "skipped").write_text("0")
+    skipped = f"$(cat {folder}/skipped)"
+    write_program(folder, "date", f"echo $(($(/bin/date +%s) + {skipped}))")
+    write_program(folder, "sleep", f"now=$(({skipped} + ${{1%.*}})); echo $now >{folder}/skipped; exec /bin/sleep 0.1")

@@ -179,6 +179,7 @@ CHECKERS = (
     _checker("kube-score", "main.version", 30),
     _checker("kubeconform", "main.version", 2),
     _checker("actionlint", "github.com/rhysd/actionlint.version", 3),
+    DebianPart("shellcheck", makes=("shellcheck",), packages=("shellcheck",)),
     GoPart("kind", makes=("kind",)),
     GoPart("linearizability", main=".", makes=("linearizability",)),
     GoPart(

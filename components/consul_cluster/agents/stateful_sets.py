@@ -3,7 +3,7 @@
 import hashlib
 import math
 from dataclasses import dataclass
-from typing import Any, cast
+from typing import cast
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import DaemonSet, DaemonSetSpecArgsDict, StatefulSet, StatefulSetSpecArgsDict
@@ -28,19 +28,14 @@ from consul_cluster.agents.pod_template import (
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
+from consul_cluster.engine.values import UNKNOWN
 from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.protection import protected
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import Settings
 from consul_cluster.storage import Storage
-
-_STOP = read_script(SCRIPTS / "servers.sh", SCRIPTS / "stop.sh")
-_VOTE = read_script(SCRIPTS / "vote.sh")
-_ALIVE = read_script(SCRIPTS / "alive.sh")
-_START_SERVER = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "stand_in.sh", SCRIPTS / "start_server.sh")
-_START_CLIENT = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_client.sh")
 
 # 30 minutes at one probe a second, or 90 if each runs into its time-out, as without a leader: do not restart a server
 # while it installs a large snapshot from the leader.
@@ -57,14 +52,14 @@ _HUNG_GRACE_SECONDS = 30
 _TERMINATION_LOG = "/dev/termination-log"
 
 # A client that leaves takes its instances out of the catalog. Their sidecars look every second, and need a moment to
-# register with another client (applications/README.md).
+# register with another client (catalog/README.md).
 _BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep", "5"]}}}
 
 # The container's command passes SIGTERM on to the agent (start_server.sh).
 _COMMAND_PID = "1"
 
-# This name leads to the stand-in (stand_in.sh), and then to the server. Handlers of watches inherit CONSUL_HTTP_ADDR
-# from the server, so it must still work when the stand-in has stopped.
+# This name leads to the stand-in, and then to the server. Handlers of watches inherit CONSUL_HTTP_ADDR from the server,
+# so it must still work when the stand-in has stopped.
 _STAND_IN_HOST = "api.localhost"
 _STAND_IN_IP = "127.0.0.2"
 
@@ -108,8 +103,11 @@ def revision(*specs: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict) -> pulumi.
 def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None) -> AgentSpecs:
     """Return the specs: servers with one persistent volume each, clients with an emptyDir."""
     naming, settings = cluster.naming, cluster.settings
-    servers_url = agent_config.servers_url(naming)
-    ca_file = f"{agent_config.TLS_DIR}/{agent_config.CA_CERTIFICATE}"
+    addresses = {
+        "CONSUL_HTTP_ADDR": agent_config.OWN_URL,
+        "CONSUL_SERVERS_URL": agent_config.servers_url(naming),
+        "CONSUL_CACERT": f"{agent_config.TLS_DIR}/{agent_config.CA_CERTIFICATE}",
+    }
     data: VolumeMountArgsDict = {"name": storage.name, "mount_path": agent_config.DATA_DIR}
     limits = (str(STOP_SECONDS), str(agent_config.election_seconds(settings)))
     servers = Role(
@@ -118,20 +116,16 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         replicas=settings.server_replicas,
         resources=settings.server_resources,
         config_file=agent_config.SERVER_FILE,
-        command=_shell(_START_SERVER, "start"),
+        command=shell(SCRIPTS / "start_server.sh"),
         startup={
-            "exec_": {"command": _shell(_VOTE)},
+            "exec_": {"command": shell(SCRIPTS / "vote.sh")},
             "period_seconds": 1,
             "timeout_seconds": _VOTE_TIMEOUT_SECONDS,
             "failure_threshold": _VOTE_PROBES,
         },
         readiness=_has_leader(settings),
         liveness={
-            "exec_": {
-                "command": _shell(
-                    _ALIVE, "alive", agent_config.OWN_URL, agent_config.LOG_DIR, _TERMINATION_LOG, _COMMAND_PID
-                )
-            },
+            "exec_": {"command": shell(SCRIPTS / "alive.sh", agent_config.LOG_DIR, _TERMINATION_LOG, _COMMAND_PID)},
             "timeout_seconds": _ALIVE_TIMEOUT_SECONDS,
             "termination_grace_period_seconds": _HUNG_GRACE_SECONDS,
         },
@@ -143,9 +137,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         acl_file=agent_config.SERVER_ACL,
         token_files=(agent_config.MANAGEMENT_TOKEN,),
         environment={
-            "SERVERS": servers_url,
-            "CA_FILE": ca_file,
-            "CONSUL_OWN_URL": agent_config.OWN_URL,
+            **addresses,
             "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{agent_config.GRPC_TLS_PORT}",
             "CONSUL_STAND_IN_ADDR": f"{_STAND_IN_HOST}:{agent_config.HTTP_PORT}",
             "CONSUL_STAND_IN_IP": _STAND_IN_IP,
@@ -161,7 +153,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             {"config_map": {"name": naming.formed, "optional": True}},
         ],
         claims=[storage.claim],
-        lifecycle={"pre_stop": {"exec_": {"command": _shell(_STOP, "stop", *limits, agent_config.OWN_URL)}}},
+        lifecycle={"pre_stop": {"exec_": {"command": shell(SCRIPTS / "stop.sh", *limits)}}},
     )
     clients = Role(
         component=CLIENT,
@@ -169,7 +161,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         replicas=settings.client_replicas,
         resources=settings.client_resources,
         config_file=agent_config.CLIENT_FILE,
-        command=_shell(_START_CLIENT, "start"),
+        command=shell(SCRIPTS / "start_client.sh"),
         startup={**CLIENT_ANSWERS, "period_seconds": 1, "failure_threshold": _START_PROBES},
         readiness=HAS_SERVER,
         liveness=CLIENT_ANSWERS,
@@ -180,9 +172,8 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         acl=acl,
         acl_file=agent_config.CLIENT_ACL,
         environment={
-            "SERVERS": servers_url,
+            **addresses,
             "JOIN_URL": agent_config.join_url(naming),
-            "CA_FILE": ca_file,
             **cluster.update.environment,
             **_removed_cas(cluster),
         },
@@ -223,17 +214,12 @@ def _removed_cas(cluster: Cluster) -> dict[str, str]:
     return {"REMOVED_CAS": str(removed)} if removed else {}
 
 
-def _shell(script: str, *arguments: str) -> list[str]:
-    """Return the command that runs a script; the first of the arguments is its $0."""
-    return ["sh", "-c", script, *arguments]
-
-
 def create_servers(cluster: Cluster, spec: StatefulSetSpecArgsDict, opts: pulumi.ResourceOptions) -> StatefulSet:
     """Create the servers' StatefulSet."""
     if cluster.update.starts_over and pulumi.runtime.is_dry_run():
         # The preview of a replacement asks the API server whether it would take the new spec, but the old StatefulSet
         # is still there, so the answer is no. Pulumi does not ask if a value is unknown.
-        spec = {**spec, "service_name": cast("Any", pulumi.UNKNOWN)}
+        spec = {**spec, "service_name": UNKNOWN}
     if cluster.update.healthy:
         # Kubernetes cannot change the template. It matters only for a claim that somebody deletes: the others exist.
         opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.volumeClaimTemplates"]))

@@ -11,10 +11,10 @@ from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, ac
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
 from consul_cluster.consul.prepared_queries import QUERIES_FILE, queries_file
+from consul_cluster.engine.order import known_after
 from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
-from consul_cluster.order import known_after
 from consul_cluster.trust.keys import Keys
 
 # Keys of the agents' Secret, in addition to SERVER_ACL, CLIENT_ACL and MANAGEMENT_TOKEN.

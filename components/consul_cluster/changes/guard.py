@@ -13,7 +13,8 @@ from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
-from consul_cluster.order import known_after
+from consul_cluster.engine.order import known_after
+from consul_cluster.engine.values import hook_value, value_of
 from consul_cluster.settings import Settings
 
 if TYPE_CHECKING:
@@ -41,12 +42,12 @@ def create_guard(
     storage_classes = _storage_classes(name, update, opts)
 
     async def refuse(args: pulumi.ResourceHookArgs) -> None:
-        before, after = await _known(args.old_inputs, "input"), await _known(args.new_inputs, "input")
+        before, after = await hook_value(args.old_inputs, "input"), await hook_value(args.new_inputs, "input")
         running = Running(
             # Not that of the record, so that a failed upgrade can be taken back.
             image=update.confirmed.get("image", ""),
             load_balanced=update.load_balanced,
-            fixed_volumes=not all([await each.allow_volume_expansion.future() for each in storage_classes]),
+            fixed_volumes=not all([await value_of(each.allow_volume_expansion) for each in storage_classes]),
             fixed_tokens=update.keeps_tokens,
         )
         # The record may be of an update that failed before every agent had its keys, so some agents have those of the
@@ -141,24 +142,24 @@ class ServersGuard:
 
     async def _refuse_released(self, _args: pulumi.ResourceHookArgs) -> None:
         # In the preview of a new volume, the status is None.
-        live = [(await volume.status.future(), await volume.metadata.name.future()) for volume in self._volumes]
+        live = [(await value_of(volume.status), await value_of(volume.metadata.name)) for volume in self._volumes]
         _raise_all(released([name for status, name in live if status and name and status.phase == "Released"]))
 
     async def _refuse(self, args: pulumi.ResourceHookArgs) -> None:
-        before, after = await _known(args.old_inputs, "spec"), await _known(args.new_inputs, "spec")
+        before, after = await hook_value(args.old_inputs, "spec"), await hook_value(args.new_inputs, "spec")
         rolled = before["template"] != after["template"]
         servers, wanted = ({"serverReplicas": spec["replicas"]} for spec in (before, after))
         _raise_all(refusals(servers, wanted, Running(restarts=rolled)))
         # The update would take back the annotation of a `kubectl rollout restart`, and so restart the servers again.
-        restarted = was_restarted(await _known(args.old_outputs, "spec"))
+        restarted = was_restarted(await hook_value(args.old_outputs, "spec"))
         if not self._checked and (rolled or restarted or after["replicas"] < before["replicas"]):
             _raise_all([unchecked(args.urn)])
 
     async def _unblock(self, args: pulumi.ResourceHookArgs) -> None:
         # Never true for a DaemonSet, which replaces such pods by itself.
-        if may_be_stuck(await _known(args.old_outputs, "status")):
-            before, after = await _known(args.old_inputs, "spec"), await _known(args.new_inputs, "spec")
-            metadata = await _known(args.old_outputs, "metadata")
+        if may_be_stuck(await hook_value(args.old_outputs, "status")):
+            before, after = await hook_value(args.old_inputs, "spec"), await hook_value(args.new_inputs, "spec")
+            metadata = await hook_value(args.old_outputs, "metadata")
             generation = metadata["generation"] + (before["template"] != after["template"])
             # The update starts when the hook has returned.
             self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation)))
@@ -176,18 +177,12 @@ def was_restarted(spec: Mapping[str, Any]) -> bool:
 
 
 async def _refuse_deleted(args: pulumi.ResourceHookArgs) -> None:
-    live = await _known(args.old_outputs, "metadata")
+    live = await hook_value(args.old_outputs, "metadata")
     if "deletionTimestamp" in live:
-        kind = await _known(args.old_outputs, "kind")
+        kind = await hook_value(args.old_outputs, "kind")
         _raise_all([deleted(str(kind), live["namespace"], live["name"])])
 
 
 def _raise_all(refused: Iterable[str]) -> None:
     if found := list(refused):
         raise RefusedError("\n".join(found))
-
-
-async def _known(inputs: Mapping[str, Any] | None, key: str) -> dict[str, Any]:
-    """Return an input of a resource as plain values; a value that is unknown in a preview is None."""
-    values: Any = pulumi.Output.from_input((inputs or {}).get(key, {}))
-    return await values.future(with_unknowns=True) or {}

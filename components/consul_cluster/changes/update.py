@@ -11,16 +11,14 @@ from consul_cluster.changes import mark
 from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, server_settings
 from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
 from consul_cluster.changes.refusals import refusals
-from consul_cluster.changes.stack_state import State, advertised, objects_in, outputs_of, read_state
+from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of
+from consul_cluster.engine.stack import State, is_connected, read_state
 from consul_cluster.naming import Naming
 from consul_cluster.settings import PROJECT, Settings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
 
 ADOPTS = "CONSUL_CLUSTER_ADOPTS"
 """The environment variable that `consul-cluster adopt` sets: the cluster runs, although the state does not have it."""
-
-# Pulumi's variable for the option --refresh. `make preview` sets it to false, because it has no cluster.
-_REFRESH = "PULUMI_OPTION_REFRESH"
 
 # The type of the patches that fill Secrets with keys and certificates.
 _SECRET_PATCH = "kubernetes:core/v1:SecretPatch"  # noqa: S105 - a type
@@ -108,11 +106,6 @@ def read_update(name: str, settings: Settings) -> Update:
     Raises RunError if the namespace cannot change as the settings say.
     """
     return update_of(name, settings, read_state(), adopts=ADOPTS in os.environ, connected=is_connected())
-
-
-def is_connected() -> bool:
-    """Return whether the program may read from Kubernetes."""
-    return not (pulumi.runtime.is_dry_run() and os.environ.get(_REFRESH) == "false")
 
 
 def update_of(name: str, settings: Settings, state: State, *, adopts: bool = False, connected: bool = True) -> Update:

@@ -155,7 +155,7 @@ def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
         return f"a proxy has the identity of its service: write {service.removesuffix(_PROXY)}"
     if service == AGENT:
         return "Consul's servers are not in the mesh, and tokens decide who may call them: remove it"
-    # No annotation gives these names (applications/annotation_rules.py), but a setting can.
+    # No annotation gives these names (catalog/annotation_rules.py), but a setting can.
     if service not in listed and re.fullmatch(f"default|{naming.reserved_services}", service):
         return (
             "no pod can register a service with this name. A service has the name of its pods' ServiceAccount: create "

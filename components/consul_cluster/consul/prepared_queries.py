@@ -13,10 +13,10 @@ QUERIES_FILE = "queries"
 
 
 def queries_file(settings: Settings) -> str:
-    """Return the file that jobs/scripts/apply_peers.sh reads: a line `NAME JSON` for each query."""
+    """Return the file that jobs/scripts/apply_peers.sh reads: a line of JSON for each query."""
     # A query has no Meta. The ID of a check that does not exist marks it as the stack's.
     queries = (
         {"Name": name, "Service": {"Service": name, "Failover": targets, "IgnoreCheckIDs": [MARK_TEXT]}}
         for name, targets in failover_targets(settings).items()
     )
-    return "".join(f"{query['Name']} {json.dumps(query, separators=(',', ':'))}\n" for query in queries)
+    return "".join(f"{json.dumps(query, separators=(',', ':'))}\n" for query in queries)

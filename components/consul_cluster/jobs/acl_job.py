@@ -22,11 +22,12 @@ from consul_cluster.consul.acl_tokens import (
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
 from consul_cluster.consul.prepared_queries import QUERIES_FILE
+from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
 from consul_cluster.kubernetes.pod import FILE_MODE
-from consul_cluster.order import known_after
+from consul_cluster.kubernetes.scripts import in_sequence
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import KINDS
 from consul_cluster.trust.fingerprint import fingerprint
@@ -36,8 +37,6 @@ _MINUTES = RELOAD_MINUTES + 2
 
 # The servers have just accepted the ACLs, so only an election can delay the config entries.
 _ENTRIES_SECONDS = 60
-
-_PARTS = ("management_token.sh", "apply_logins.sh", "apply_acls.sh", "apply_entries.sh", "apply_peers.sh")
 
 
 def entries_environment(settings: Settings) -> dict[str, str]:
@@ -49,6 +48,7 @@ def entries_environment(settings: Settings) -> dict[str, str]:
         "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
         "REFUSED": str(ENTRIES_REFUSED),
         "DATACENTER": settings.datacenter,
+        "TRIAL_IP": "127.0.0.1",
         "QUERIES": f"{ACL_DIR}/policies/{QUERIES_FILE}",
         "PEERING": "off" if settings.switches_off("peering") else "on",
         "PEERS": " ".join(settings.peers),
@@ -93,7 +93,7 @@ def create_acl_job(
             reviewer.data.apply(lambda data: fingerprint(json.dumps(data, sort_keys=True)))
         )
     script = Script(
-        [SCRIPTS / name for name in _PARTS],
+        in_sequence(SCRIPTS / "apply_acls.sh", SCRIPTS / "apply_entries.sh", SCRIPTS / "apply_peers.sh"),
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,

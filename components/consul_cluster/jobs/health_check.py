@@ -12,6 +12,7 @@ from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, HTTPS_PORT, KEY
 from consul_cluster.identity import HEALTH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import Settings
 from consul_cluster.trust.authority import AgentCertificates
 from consul_cluster.trust.keys import Keys
@@ -45,14 +46,7 @@ def create_health_check(
     naming, settings = cluster.naming, cluster.settings
     servers = naming.server_pods(settings.server_replicas)
     script = Script(
-        [
-            SCRIPTS / "expired.sh",
-            SCRIPTS / "certificates.sh",
-            SCRIPTS / "gossip.sh",
-            SCRIPTS / "rotate_gossip.sh",
-            SCRIPTS / "tokens.sh",
-            SCRIPTS / "check_health.sh",
-        ],
+        shell(SCRIPTS / "check_health.sh"),
         {
             # A variable has at most 128 KiB (MAX_ARG_STRLEN in Linux), too little for the names of 5000 clients.
             "CLIENTS": str(settings.stateful_clients),

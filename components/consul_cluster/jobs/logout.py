@@ -12,6 +12,7 @@ from consul_cluster.identity import LOGOUT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, create_cron_job
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 
 _SCHEDULE = "*/5 * * * *"
@@ -35,7 +36,7 @@ def create_logout(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pu
         **token_environment(acl),
     }
     script = Script(
-        [SCRIPTS / "management_token.sh", SCRIPTS / "log_out.sh"],
+        shell(SCRIPTS / "log_out.sh"),
         environment,
         _TIMEOUT_SECONDS,
         volumes=token_volumes(acl, LOGOUT),

@@ -13,6 +13,7 @@ from consul_cluster.identity import PEER_WATCH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, script_pod
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
+from consul_cluster.kubernetes.scripts import shell
 
 HEARTBEAT_SECONDS = 35
 """For how long a heartbeat shows that a peer is connected. A peer sends one every 15 s."""
@@ -31,7 +32,7 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
         **token_environment(acl),
     }
     script = Script(
-        [SCRIPTS / "management_token.sh", SCRIPTS / "watch_peers.sh"],
+        shell(SCRIPTS / "watch_peers.sh"),
         environment,
         settings.peer_silence_seconds,
         volumes=[*token_volumes(acl, PEER_WATCH), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],

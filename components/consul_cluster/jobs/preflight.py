@@ -3,17 +3,24 @@
 import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
-from consul_cluster import agents
 from consul_cluster.agents.additions import extra_mounts, extra_volumes
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import CONFIG_MOUNT, GOSSIP_MOUNT, MANAGEMENT_MOUNT, gossip_volume, management_volume
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import CONFIG_DIR, KEYRING, MANAGEMENT_DIR, RELOAD_MINUTES, election_seconds
+from consul_cluster.consul.agent_config import (
+    CONFIG_DIR,
+    HTTPS_PORT,
+    KEYRING,
+    MANAGEMENT_DIR,
+    RELOAD_MINUTES,
+    election_seconds,
+)
 from consul_cluster.consul_versions import dotted
 from consul_cluster.image_references import oldest_source, tag_version
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job
+from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, in_sequence
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.trust.keys import Keys
 
@@ -46,19 +53,13 @@ def create_preflight(
     management_volumes = [management_volume(acl)] if acl else []
     management_mounts = [MANAGEMENT_MOUNT] if acl else []
     script = Script(
-        [
-            SCRIPTS / "validate.sh",
-            agents.SCRIPTS / "servers.sh",
-            SCRIPTS / "management_token.sh",
-            SCRIPTS / "expired.sh",
-            SCRIPTS / "gossip.sh",
-            SCRIPTS / "check_gossip.sh",
-            SCRIPTS / "unready_servers.sh",
-            SCRIPTS / "check_version.sh",
-            SCRIPTS / "preflight.sh",
-        ],
+        in_sequence(SCRIPTS / "check_image.sh", SCRIPTS / "preflight.sh"),
         {
+            "IMAGE": settings.image,
+            "PROGRAMS": " ".join([*IMAGE_PROGRAMS, *(["getent"] if settings.cluster_dns == "coredns" else [])]),
             "CONFIG_DIR": CONFIG_DIR,
+            "SERVER_SERVICE": naming.host(naming.name),
+            "HTTPS_PORT": str(HTTPS_PORT),
             "SERVERS": " ".join(naming.server_pods(settings.server_replicas)),
             "EVERY_SERVER": " ".join(naming.server_pods(MOST_SERVERS)),
             "REVISION": revision,

@@ -2,7 +2,6 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.batch.v1 import CronJob, Job, JobSpecArgsDict
@@ -22,7 +21,6 @@ from consul_cluster.consul.agent_config import CA_CERTIFICATE, HTTPS_PORT, TLS_D
 from consul_cluster.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
-from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.settings import Resources
 
 # How long a Job may take: 5 minutes until its pod runs, on a new node with an image to pull, and 2 for the script.
@@ -36,13 +34,13 @@ _KILLED = [137, 143, 255]
 class Script:
     """A shell script that calls the servers, and what it needs in addition to the CA certificate.
 
-    `paths` are its parts, in order. The script must stop waiting for the cluster, and fail with a message, after
+    The script must stop waiting for the cluster, and fail with a message, after
     `timeout_seconds`, which it gets as $TIMEOUT. Kubernetes ends the Job after `minutes`. `resources` are by default
     those of a client. The init containers `before` run first. With `calls_kubernetes`, the pod has the token of its
     ServiceAccount.
     """
 
-    paths: Sequence[Path]
+    command: Sequence[str]
     environment: Mapping[str, pulumi.Input[str]]
     timeout_seconds: int
     minutes: int = JOB_MINUTES
@@ -134,7 +132,7 @@ def script_pod(
         **script.environment,
     }
     container: ContainerArgsDict = {
-        **script_container(settings.image, script.paths, environment, script.resources or settings.client_resources),
+        **script_container(settings.image, script.command, environment, script.resources or settings.client_resources),
         "volume_mounts": [TLS_MOUNT, *script.mounts],
     }
     pod: PodSpecArgsDict = {
@@ -149,13 +147,13 @@ def script_pod(
 
 
 def script_container(
-    image: str, paths: Sequence[Path], environment: Mapping[str, pulumi.Input[str]], resources: Resources
+    image: str, command: Sequence[str], environment: Mapping[str, pulumi.Input[str]], resources: Resources
 ) -> ContainerArgsDict:
-    """Return a container that runs the parts of a shell script."""
+    """Return a container that runs a shell script."""
     return {
         "name": "script",
         "image": image,
-        "command": ["sh", "-c", read_script(*paths)],
+        "command": [*command],
         "env": variables(environment),
         # `pulumi up` shows the last lines of the log if the script fails.
         "termination_message_policy": "FallbackToLogsOnError",

@@ -12,16 +12,17 @@ from consul_cluster.agents.mounts import token_environment, token_mounts, token_
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
+from consul_cluster.engine.order import known_after
 from consul_cluster.identity import SNAPSHOT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, create_cron_job, create_job
 from consul_cluster.kubernetes.immutable import create_secret
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements
-from consul_cluster.order import known_after
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import Settings
 from consul_cluster.trust.keys import Keys
 
-_TEST = (SCRIPTS / "start_test_server.sh", SCRIPTS / "test_snapshot.sh")
+_PROGRAM = SCRIPTS / "snapshots.sh"
 
 _KEYS_DIR = "/snapshots/keys"
 _CREDENTIALS_DIR = "/snapshots/credentials"
@@ -59,7 +60,7 @@ def create_snapshot_scripts(
     secret = create_secret(f"{naming.name}-snapshot-passwords", cluster, data, opts).metadata.name
     volumes, mounts = _volumes(settings, secret)
     test = Script(
-        [SCRIPTS / "snapshot_repository.sh", *_TEST],
+        shell(_PROGRAM, "test"),
         {**_environment(settings), "MAX_AGE_HOURS": str(settings.snapshot_max_age_hours)},
         _LEADER_SECONDS,
         _MINUTES,
@@ -70,7 +71,7 @@ def create_snapshot_scripts(
     )
     save = replace(
         test,
-        paths=[SCRIPTS / "snapshot_repository.sh", SCRIPTS / "save_snapshot.sh"],
+        command=shell(_PROGRAM, "save"),
         environment={
             **_environment(settings),
             "CONSUL_HTTP_ADDR": servers_url(naming),
@@ -80,7 +81,7 @@ def create_snapshot_scripts(
         volumes=[*volumes, *token_volumes(acl, SNAPSHOT)],
         mounts=[*mounts, *token_mounts(acl)],
     )
-    both = replace(save, paths=[*save.paths, *_TEST], environment={**test.environment, **save.environment})
+    both = replace(save, command=shell(_PROGRAM, "both"), environment={**test.environment, **save.environment})
     return SnapshotScripts(save, test, both)
 
 

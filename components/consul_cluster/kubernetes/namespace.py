@@ -10,9 +10,10 @@ from pulumi_kubernetes.meta.v1.outputs import ObjectMeta
 
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import lost_state, missing_namespace, used_namespace
-from consul_cluster.changes.stack_state import stack_name
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
+from consul_cluster.engine.stack import stack_name
+from consul_cluster.engine.values import value_of
 from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.protection import protected, retained
 from consul_cluster.naming import Naming
@@ -84,7 +85,7 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
 
     async def check() -> None:
         # Without a cluster, a preview does not know the data. Then `future` returns None, and `apply` would not run.
-        if any([await secret.data.future() for secret in secrets]):
+        if any([await value_of(secret.data) for secret in secrets]):
             raise pulumi.RunError(lost_state(cluster.naming.namespace, cluster.naming.name))
 
     checked = pulumi.Output.all(cluster.namespace, check())

@@ -20,16 +20,17 @@ from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
 
-# If ACLs are enabled, read the token from its file: a token in an argument would show in the process list. `api` is
-# `curl` with the token. `about_agent` prints what the agent says about itself; a server does so also without a leader.
+# What the library needs, also in the pods of earlier versions. `api` is `curl` with the token, for answers of any size.
+# `about_agent` prints what the agent says about itself; a server does so also without a leader.
 _SCRIPT_START = f"""
+: "${{CONSUL_HTTP_ADDR:={OWN_URL}}}" "${{CONSUL_CACERT:={TLS_DIR}/{CA_CERTIFICATE}}}"
 token={ACL_DIR}/{MANAGEMENT_TOKEN}
 [ ! -e "$token" ] || export CONSUL_HTTP_TOKEN_FILE="$token"
 api() {{
     {{ printf 'X-Consul-Token: '; cat "${{CONSUL_HTTP_TOKEN_FILE:-/dev/null}}"; }} | curl --silent --header @- "$@"
 }}
 about_agent() {{
-    own=$(sed -n 's/.*"agent_recovery": *"\\([^"]*\\)".*/\\1/p' {CONFIG_DIR}/{ACL_FILE} 2>/dev/null)
+    own=$(jq --raw-output '.acl.tokens.agent_recovery | values' {CONFIG_DIR}/{ACL_FILE} 2>/dev/null) || own=
     printf 'X-Consul-Token: %s' "${{own:-$(cat "${{CONSUL_HTTP_TOKEN_FILE:-/dev/null}}")}}" |
         curl --silent --fail --max-time 5 --header @- {OWN_URL}/v1/agent/self
 }}

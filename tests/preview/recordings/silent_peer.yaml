@@ -1,5 +1,5 @@
 # Not a recording: the server restarts after 10 minutes, and the peer is silent from minute 20 to 40. Then the Prometheus Operator
-# takes over the scraping. tests/preview/test_peer_scripts.py checks the metric's name.
+# takes over the scraping. tests/pods/test_peer_scripts.py checks the metric's name.
 interval: 1m
 input_series:
   - series: consul_health_service_query{namespace="east", pod="consul-0", service="peer_west_is_connected"}

@@ -4,11 +4,11 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.applications.running_envoys import outdated_envoys, pods_with_old_envoy
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import agent_configs, refused_configs
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.mesh.running_envoys import outdated_envoys, pods_with_old_envoy
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, SettingsError
 from tests.support.graph import development

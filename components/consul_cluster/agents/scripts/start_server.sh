@@ -1,53 +1,64 @@
-# Command of a server; its arguments are those of the agent. In a cluster that was healthy once ($FORMED_FILE exists), a
-# server that has no data ($VOTER_FILE does not exist) starts only when there is a leader. Raft lets a server without data
-# vote for any other (requestVote in hashicorp/raft's raft.go), also for one that lacks acknowledged writes.
-# keyring.sh and stand_in.sh come before this file.
+# Command of a server: run the agent, and hand over leadership before it stops. Reasons: agents/README.md, Start and Restart.
+#   CONSUL_HTTP_ADDR, CONSUL_OWN_GRPC_URL, MANAGEMENT_TOKEN_FILE, POD_NAME, POD_IP  the agent
+#   CONSUL_SERVERS_URL  the servers that know a leader
+#   CONSUL_STAND_IN_IP, CONSUL_STAND_IN_ADDR  where the stand-in listens, and where the agent finds it
+#   FORMED_FILE, VOTER_FILE  exist if the cluster was healthy once, and if this server has data
+#   KEYRING, AGENT_KEYRING  the gossip keys
+#   $@  the agent's arguments
 set -u
-leader() { curl --silent --fail --max-time 3 --cacert "$CA_FILE" "$SERVERS/v1/status/leader" | grep -q ':'; }
-token() { [ -z "${MANAGEMENT_TOKEN_FILE-}" ] || printf 'X-Consul-Token: %s\n' "$(cat "$MANAGEMENT_TOKEN_FILE")"; }
-call() { token | curl --silent --fail --max-time 1 --cacert "$CA_FILE" --header @- "$@"; }
+. library.sh
+
+as_manager() { with_token "${MANAGEMENT_TOKEN_FILE-}" "$@" 2>/dev/null; }
+has_leader() { holds "$(with_token '' request "$CONSUL_SERVERS_URL/v1/status/leader" --max-time 3 2>/dev/null)" '. != ""'; }
+listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
 
 # A server without data has a new ID. The catalog accepts it only after gossip has found the old server dead.
-name_is_taken() { call "$SERVERS/v1/health/node/$POD_NAME?filter=CheckID==serfHealth" | grep -q '"Status":"passing"'; }
-
-# The HTTP API may open a connection to a server for this call, which a deleted pod cannot do. gRPC stays on the loopback.
-# The five bytes are an empty message.
-transfer_by_grpc() {
-    printf '\0\0\0\0\0' | call --header 'Content-Type: application/grpc' --data-binary @/dev/fd/3 --dump-header - --output /dev/null \
-        "$CONSUL_OWN_GRPC_URL/hashicorp.consul.internal.operator.OperatorService/TransferLeader" 3<&0 | grep -q '^grpc-status: 0'
+name_is_taken() {
+    holds "$(as_manager request "$CONSUL_SERVERS_URL/v1/health/node/$POD_NAME" --max-time 1)" \
+        'any(.CheckID == "serfHealth" and .Status == "passing")'
 }
 
-# A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
-stop() {
-    if call "$CONSUL_OWN_URL/v1/agent/self" | grep -q '"leader":"true"'; then
-        # Another version of Consul may lack the internal gRPC method.
-        transfer_by_grpc || call --request POST --output /dev/null "$CONSUL_OWN_URL/v1/operator/raft/transfer-leader"
-    fi
-    kill "$agent"
-    stopping=1
+# Raft lets a server without data vote for any other (requestVote in hashicorp/raft's raft.go), also for one that lacks
+# acknowledged writes.
+may_start() { [ ! -e "$FORMED_FILE" ] || [ -e "$VOTER_FILE" ] || { has_leader && ! name_is_taken; }; }
+
+# Run an empty agent until the server's own API answers: agents/README.md, The stand-in.
+start_stand_in() {
+    local ip="$CONSUL_STAND_IN_IP" port="${CONSUL_HTTP_ADDR##*:}" bind process
+    case $POD_IP in *:*) bind=::1 ;; *) bind=$ip ;; esac
+    empty_agent "$ip" "$port" -node=stand-in -bind="$bind" -log-json &
+    process=$!
+    until listens "http://$ip:$port"; do
+        kill -0 "$process" 2>/dev/null || { echo "The server starts without its stand-in, and may drop intentions"; return; }
+        sleep 0.05
+    done
+    { until listens "$CONSUL_HTTP_ADDR"; do sleep 0.1; done; kill "$process"; } &
 }
 
-trap 'exit 143' TERM
-silent_until=0
-while [ -e "$FORMED_FILE" ] && [ ! -e "$VOTER_FILE" ] && { ! leader || name_is_taken; }; do
-    now=$(date +%s)
-    if [ "$now" -ge "$silent_until" ]; then
-        echo "This server has no data. It starts when the others have a leader and have marked its old pod as failed." \
-            "See docs/operations.md, Replace a lost node."
-        silent_until=$((now + 30))
-    fi
-    # In the background, because a shell handles a signal only between two foreground commands.
-    sleep 1 &
-    wait $!
-done
-copy_keyring || exit
-start_stand_in
-CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &
-agent=$!
-trap stop TERM INT
-trap 'kill -HUP "$agent"' HUP
-# A signal ends `wait`, although the agent still runs.
-while wait "$agent"; code=$?; kill -0 "$agent" 2>/dev/null; do :; done
-# Refuse connections for a moment, so that a leader calls less often when the pod's network goes: README.md, Restart.
-[ -z "${stopping-}" ] || ! leader || sleep 2
-exit "$code"
+# The HTTP API may open a connection to a server for a transfer, which a deleted pod cannot do. gRPC stays on the loopback. The
+# five bytes are an empty message. Another version of Consul may lack this internal method.
+transfer_leadership() {
+    printf '\0\0\0\0\0' | request "$CONSUL_OWN_GRPC_URL/hashicorp.consul.internal.operator.OperatorService/TransferLeader" --max-time 1 \
+        --header 'Content-Type: application/grpc' --data-binary @/dev/fd/3 --dump-header - --output /dev/null | grep -q '^grpc-status: 0' ||
+        send POST operator/raft/transfer-leader '' --max-time 1
+}
+
+main() {
+    local agent code stopping=''
+    wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
+docs/operations.md, Replace a lost node." may_start
+    copy_keyring || return
+    start_stand_in
+    CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &
+    agent=$!
+    # A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
+    trap '! as_manager leads 1 || as_manager transfer_leadership; kill "$agent"; stopping=yes' TERM INT
+    trap 'kill -HUP "$agent"' HUP
+    # A signal ends `wait`, although the agent still runs.
+    while wait "$agent"; code=$?; kill -0 "$agent" 2>/dev/null; do :; done
+    # Refuse connections for a moment, so that a leader calls less often when the pod's network goes.
+    [ -z "$stopping" ] || ! has_leader || sleep 2
+    return "$code"
+}
+
+main "$@"

@@ -1,74 +1,87 @@
-# Create or update the declared ACL policies and tokens. Delete the tokens in $ACL_DIR/policies/revoked, which this stack has
-# created and no longer declares. Idempotent. After $TIMEOUT seconds without success, print the last error and fail.
+# Create or update the declared ACL policies, tokens and auth methods, and delete those that the stack no longer declares. Idempotent.
+#   ACL_DIR  has policies/*.json, tokens/*.json, policies/revoked with accessor IDs, and in reviewer/ the leader's access to Kubernetes
+#   MANAGEMENT_DIR  the management tokens
+#   INITIAL_MANAGEMENT  the description of a management token that a leader has created from its configuration
+#   ACCESS_POLICY_PREFIX  the beginning of the policies' names for the setting accessTokens
+#   LOGINS  auth methods NAMESPACE_ACCOUNT, which give that ServiceAccount the service identity of its name
+#   NAMESPACE_LOGINS, RESERVED_NAMES  auth methods NAMESPACE_, which do so for every ServiceAccount except those that match
+#   ACCESS_LOGINS  auth methods NAMESPACE_ACCOUNT_NAME, which give the policy of the entry NAME of accessTokens
+#   LOGIN_DESCRIPTION  marks the stack's auth methods and binding rules
+#   TIMEOUT  how long to try
 set -u
+. library.sh
 
-# `put PATH FILE`: discard the response because it contains tokens.
-put() { call_servers "acl/$1" --fail --output /dev/null --request PUT --data "@$2"; }
-
-# Create the policy. If it exists, look up the ID that Consul assigned and update it.
-make_policy() {
-    put policy "$1" 2>/dev/null && return
-    found=$(consul acl policy read -name "$(basename "$1" .json)") || return
-    id=$(echo "$found" | while read -r key value; do [ "$key" != ID: ] || echo "$value"; done)
-    put "policy/$id" "$1"
+# `change_all KIND FILTER`: the filter gets the declared policies or tokens, and Consul's as $live. It prints the changes.
+change_all() {
+    local live changes
+    live=$(call "acl/$1") && changes=$(pick "$live" --null-input --rawfile revoked "$ACL_DIR/policies/revoked" \
+        "def by(key): map({(key): .}) | add // {}; input as \$live | [inputs] | $2" - "$ACL_DIR/$1"/*.json) && send_each "$changes"
 }
 
-# Create the token. If it exists, update it; but not a management token that a leader has created from its configuration, with
-# a random accessor ID.
-make_token() {
-    put token "$1" 2>/dev/null && return
-    id=$(basename "$1" .json)
-    for management in "$MANAGEMENT_DIR"/*"$id"; do
-        [ ! -e "$management" ] || ! accessor_of "$management" >/dev/null || return 0
-    done
-    put "token/$id" "$1"
+write_policies() {
+    change_all policies '($live | by(.Name)) as $known | .[] | "PUT acl/policy\("/" + ($known[.Name].ID | values) // "") \(.)"'
 }
 
-# Delete the revoked tokens, and each management token that a leader created from another configuration. Fail if a declared
-# management token does not exist.
-remove_tokens() {
-    management_ids=$(for file in "$MANAGEMENT_DIR"/*; do accessor_of "$file" || exit; done) ||
-        { echo "$management_ids"; return 1; }
-    tokens=$(consul acl token list) || return
-    echo "$tokens" | while read -r key value; do
-        case "$key$value" in
-        AccessorID:*)
-            accessor=$value
-            grep -qx "$accessor" "$ACL_DIR/policies/revoked" || continue
-            ;;
-        "Description:$INITIAL_MANAGEMENT") ! echo "$management_ids" | grep -qx "$accessor" || continue ;;
-        *) continue ;;
-        esac
-        consul acl token delete -accessor-id "$accessor" || return
-    done
+# A management token that a leader has created has a random accessor ID, and stays as it is. Tokens are deleted after all others exist.
+write_tokens() {
+    change_all tokens '($live | by(.AccessorID)) as $known | ($live | by(.SecretID)) as $secrets | by(.SecretID) as $declared
+        | ($revoked | split("\n") | by(.)) as $revoked
+        | (.[] | select($secrets[.SecretID].Description != env.INITIAL_MANAGEMENT)
+            | "PUT acl/token\("/" + ($known[.AccessorID].AccessorID | values) // "") \(.)"),
+          ($live[] | select($revoked[.AccessorID] or .Description == env.INITIAL_MANAGEMENT and ($declared[.SecretID] | not))
+            | "DELETE acl/token/\(.AccessorID)")'
 }
 
-# Delete the policies of entries that accessTokens no longer has. Consul prints each policy's name with a colon.
-remove_policies() {
-    policies=$(consul acl policy list) || return
-    for policy in $(echo "$policies" | sed -n "s/^\($ACCESS_POLICY_PREFIX.*\):$/\1/p"); do
-        [ -e "$ACL_DIR/policies/$policy.json" ] || consul acl policy delete -name "$policy" || return
-    done
+delete_policies() {
+    change_all policies 'by(.Name) as $declared | $live[]
+        | select((.Name | startswith(env.ACCESS_POLICY_PREFIX)) and ($declared[.Name] | not)) | "DELETE acl/policy/\(.ID)"'
 }
 
-make_all() {
-    choose_management_token || return
-    for file in "$ACL_DIR"/policies/*.json; do
-        make_policy "$file" || return
-    done
-    for file in "$ACL_DIR"/tokens/*.json; do
-        make_token "$file" || return
-    done
-    remove_tokens && remove_policies && make_logins
+# `write_login METHOD SELECTOR TYPE NAME`: a login gets the service identity or the policy NAME. Other binding rules stay as they
+# are: somebody has added them, or they are this Job's in a stack whose rules have no description.
+write_login() {
+    local change
+    # The leader asks Kubernetes' API who a pod is.
+    send PUT "acl/auth-method/$1" "$(jq --null-input --rawfile ca "$ACL_DIR/reviewer/ca.crt" --rawfile token "$ACL_DIR/reviewer/token" '{
+        Type: "kubernetes", Description: env.LOGIN_DESCRIPTION,
+        Config: {Host: "https://kubernetes.default.svc", CACert: $ca, ServiceAccountJWT: $token}}')" || return
+    change=$(ask "acl/binding-rules?authmethod=$1" --args '$ARGS.positional as [$method, $selector, $type, $name]
+        | (if length == 0 then "" else "/" + (.[] | select(.Description == env.LOGIN_DESCRIPTION).ID) end) as $id
+        | "PUT acl/binding-rule\($id) \({Description: env.LOGIN_DESCRIPTION, AuthMethod: $method, BindType: $type, BindName: $name,
+            Selector: "serviceaccount.namespace==\($method | split("_")[0] | tojson) and \($selector)"})"' "$@") && send_each "$change"
 }
 
-deadline=$(($(date +%s) + TIMEOUT))
-until said=$(make_all 2>&1); do
-    if [ "$(date +%s)" -ge "$deadline" ]; then
-        echo "The ACLs are not in place after $TIMEOUT s:"
-        echo "$said"
-        exit 1
-    fi
-    sleep 1
-done
-echo "The ACLs are in place"
+# `reach_kubernetes METHOD`: log in with the leader's own token. Kubernetes knows its ServiceAccount, but does not let Consul read it,
+# or no binding rule accepts it. Any other answer means that the leader cannot ask Kubernetes.
+reach_kubernetes() {
+    local said
+    said=$(with_token '' timeout 10 consul login -method="$1" -token-sink-file=/dev/null -bearer-token-file="$ACL_DIR/reviewer/token" 2>&1)
+    case $said in *"annotation lookup failed"* | *"Permission denied"*) ;; *) fail "No pod can log in: $said" ;; esac
+}
+
+# With an auth method, Consul deletes the tokens that pods got by it.
+write_logins() {
+    local changes account allowed method=''
+    changes=$(ask acl/auth-methods '(map(select(.Description == env.LOGIN_DESCRIPTION).Name)
+        - ([env.LOGINS, env.NAMESPACE_LOGINS, env.ACCESS_LOGINS] | map(split(" ")) | add))[] | "DELETE acl/auth-method/\(.)"') &&
+        send_each "$changes" || return
+    for method in $LOGINS; do
+        write_login "$method" "serviceaccount.name==\"${method#*_}\"" service '${serviceaccount.name}' || return
+    done
+    for method in $ACCESS_LOGINS; do
+        account=${method#*_}
+        write_login "$method" "serviceaccount.name==\"${account%_*}\"" policy "$ACCESS_POLICY_PREFIX${method##*_}" || return
+    done
+    # An annotation of the ServiceAccount may give it any name, which Consul turns into lower case after the selector.
+    allowed="serviceaccount.name matches \"^[a-z0-9-]+\$\" and serviceaccount.name not matches \"^($RESERVED_NAMES)\$\""
+    for method in $NAMESPACE_LOGINS; do
+        write_login "$method" "$allowed" service '${serviceaccount.name}' || return
+    done
+    [ -z "$method" ] || reach_kubernetes "$method"
+}
+
+write_all() { choose_management_token && write_policies && write_tokens && delete_policies && write_logins; }
+
+main() { retry "$TIMEOUT" "The ACLs are not in place" write_all && echo "The ACLs are in place"; }
+
+main

@@ -1,59 +1,44 @@
-# End the peerings that have $ENTRY_MARK and are not in $PEERS. Write the prepared queries in $QUERIES, and delete the others that
-# have the mark. Idempotent. Exit with $REFUSED if a query of somebody else has a declared name. management_token.sh comes before
-# this file.
-
-# `ask PATH [OPTION…]`: put the answer of the servers into $answer. Print it and fail if it is an error.
-ask() { answer=$(call_servers "$@" --fail-with-body 2>&1) || { echo "$answer"; return 1; }; }
+# End the stack's peerings that are no longer declared. Write the declared prepared queries, and delete the stack's others. Idempotent.
+#   PEERING, PEERS  on or off, and the names of the declared peers
+#   QUERIES  a file with the queries; missing if there is none
+#   ENTRY_MARK  the KEY=VALUE that marks the stack's peerings and queries
+#   MANAGEMENT_DIR  the management tokens
+#   ENTRIES_TIMEOUT  how long to try
+#   REFUSED  the exit code if a query of somebody else has a declared name
+set -u
+. library.sh
 
 end_peerings() {
+    local changes
     [ "$PEERING" = on ] || return 0
-    ask "peerings?pretty" || return
-    marked=$(printf %s "$answer" | awk -F '"' -v mark="$ENTRY_MARK" '
-        /^        "Name"/ { name = $4 }
-        /^            "/ && $2 "=" $4 == mark { print name }')
-    for peer in $marked; do
-        case " $PEERS " in *" $peer "*) ;; *) ask "peering/$peer" --request DELETE || return ;; esac
-    done
+    changes=$(ask peerings '.[]? | select(any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK)).Name
+        | select(IN(env.PEERS | split(" ")[]) | not) | "DELETE peering/\(.)"') && send_each "$changes"
 }
 
-# Print a line for each change: `POST query JSON`, `PUT query/ID JSON` or `DELETE query/ID`; or `TAKEN NAME`.
-query_steps() {
-    printf %s "$answer" | awk -F '"' -v mark="$ENTRY_MARK" -v file="$QUERIES" '
-        /^        "ID"/ { id = $4; marked = 0 }
-        /^        "Name"/ { name = tolower($4) }
-        /^                "/ && $2 == mark { marked = 1 }
-        /^    [}]/ { if (marked) own[name] = id; else foreign[name] }
-        END {
-            while ((getline line <file) > 0) {
-                split(line, words, " ")
-                if (words[1] in foreign) print "TAKEN", words[1]
-                else print (words[1] in own ? "PUT query/" own[words[1]] : "POST query"), words[2]
-                delete own[words[1]]
-            }
-            for (name in own) print "DELETE query/" own[name]
-        }'
-}
-
-apply_queries() {
-    ask "query?pretty" && steps=$(query_steps) || return 1
-    if taken=$(echo "$steps" | sed -n 's/^TAKEN //p' | head -n 10 | grep .); then
-        echo "Consul already has prepared queries with these names, and this stack did not write them:" $taken
+write_queries() {
+    local declared=/dev/null found
+    [ ! -e "$QUERIES" ] || declared=$QUERIES
+    found=$(ask query --slurpfile declared "$declared" '
+        def ids: map({(.Name | ascii_downcase): .ID}) | add // {};
+        def is_own: any(.Service.IgnoreCheckIDs[]?; . == env.ENTRY_MARK);
+        (map(select(is_own)) | ids) as $own | (map(select(is_own | not)) | ids) as $foreign
+        | {taken: [$declared[].Name | select($foreign[.])],
+           changes: [($declared[] | if $own[.Name] then "PUT query/\($own[.Name]) \(.)" else "POST query \(.)" end),
+                     "DELETE query/\($own | del(.[$declared[].Name])[])"]}') || return 1
+    if holds "$found" '.taken != []'; then
+        echo "Consul already has prepared queries with these names, and this stack did not write them:" \
+            "$(pick "$found" '.taken[:10] | join(" ")')"
         echo "Remove them from the setting failover, or delete them in Consul: docs/peering.md, Failover"
         return "$REFUSED"
     fi
-    echo "$steps" | while read -r method target body; do
-        [ -z "$method" ] || ask "$target" --request "$method" --data "$body" || exit
-    done
+    send_each "$(pick "$found" '.changes[]')"
 }
 
-deadline=$(($(date +%s) + ENTRIES_TIMEOUT))
-until said=$(exec 2>&1; choose_management_token && end_peerings && apply_queries); do
-    [ $? != "$REFUSED" ] || { echo "$said"; exit "$REFUSED"; }
-    if [ "$(date +%s)" -ge "$deadline" ]; then
-        echo "The peerings and prepared queries are not in place after $ENTRIES_TIMEOUT s:"
-        echo "$said"
-        exit 1
-    fi
-    sleep 1
-done
-echo "The peerings and prepared queries are in place"
+write_all() { choose_management_token && end_peerings && write_queries; }
+
+main() {
+    retry "$ENTRIES_TIMEOUT" "The peerings and prepared queries are not in place" write_all &&
+        echo "The peerings and prepared queries are in place"
+}
+
+main

@@ -1,103 +1,141 @@
-# Check in this order: the cluster matches the declaration, every agent serves its current certificate, uses its current
-# token, and has the declared gossip keys. expired.sh, certificates.sh, gossip.sh, rotate_gossip.sh and tokens.sh come before
-# this file. If a check does not succeed in time, print the differences and fail. The limits: $TIMEOUT s, counted from when no
-# certificate has expired, which takes at most $RELOAD_TIMEOUT s; then $RELOAD_TIMEOUT s for each of the others.
+# Wait until the cluster matches the declaration, every agent serves its current certificate and uses its current token, and the
+# members have the declared gossip keys. Steps and invariants: agents/README.md.
+#   SERVERS, CLIENTS, OUTSIDE_AGENTS  the names of the servers, the number of a StatefulSet's clients, the names of other agents
+#   SERVER_SERVICE, SERVER_PORTS, CLIENT_SERVICE, CLIENT_PORTS, HTTPS_PORT  where the agents serve TLS
+#   CERTIFICATE_UNIT, or SERVER_VALIDITY and CLIENT_VALIDITY  how to recognize the current certificates
+#   GENERATION_META, TOKEN_GENERATION  the key and the value in the metadata of an agent that has the current tokens
+#   KEYRING, GOSSIP_FINGERPRINTS  the declared gossip keys, the primary key first
+#   TIMEOUT, RELOAD_TIMEOUT  how long to wait for the cluster while no certificate has expired, and for each of the others
 set -u
+. library.sh
 
-# `declared`: print TYPE:NAME of each declared server, and of each of the $CLIENTS clients that a StatefulSet runs.
-declared() {
-    for server in $SERVERS; do echo "server:$server"; done
-    seq 0 $((CLIENTS - 1)) | sed "s/^/client:${CLIENT_SERVICE%%.*}-/"
+# Print a JSON list of the agents that are declared or members. Their `kind` is declared, outside, removed (from the StatefulSet),
+# daemon (a DaemonSet has any number) or foreign. Pulumi deletes the clients of the previous clientKind only after this check.
+agents() {
+    ask agent/members --arg prefix "${CLIENT_SERVICE%%.*}-" '
+        [({type: "server", name: (env.SERVERS | split(" ")[])}, {type: "client", name: "\($prefix)\(range(env.CLIENTS | tonumber))"}
+            | .kind = "declared"),
+         {type: "client", name: (env.OUTSIDE_AGENTS | split(" ")[]), kind: "outside"},
+         (.[] | {type: (if .Tags.role == "consul" then "server" else "client" end), name: .Name, alive: (.Status == 1),
+            failed: (.Status == 4), address: (.Addr | if contains(":") then "[\(.)]" else . end)})]
+        | group_by(.type, .name)
+        | map(add | .kind //= if .type == "server" or (.name | startswith($prefix) | not) then "foreign"
+            elif .name | test("^\($prefix)[0-9]{1,4}$") then "removed" else "daemon" end)'
 }
 
-# `only_alive`: print TYPE:NAME of each member that is alive in the output of `consul members`.
-only_alive() { while read -r name _ status type _; do [ "$status" != alive ] || echo "$type:$name"; done; }
-
-# `dismiss_clients MEMBERS`: the clients of a StatefulSet stop without leaving. Remove those that are no longer declared
-# and no longer answer from gossip, and from the catalog, where they would stay for half a minute.
+# `dismiss_clients AGENTS`: the clients of a StatefulSet stop without leaving. Remove those that are no longer declared and no longer
+# answer from gossip, and from the catalog, where they would stay for half a minute.
 dismiss_clients() {
-    echo "$1" | grep -E "^${CLIENT_SERVICE%%.*}-[0-9]{1,4} .* (alive|failed) " | while read -r name address _; do
-        [ "${name##*-}" -ge "$CLIENTS" ] || continue
-        ! call "https://$CLIENT_SERVICE:$HTTPS_PORT/" --connect-to "::${address%:*}:" 2>/dev/null || continue
-        call "$CONSUL_HTTP_ADDR/v1/catalog/deregister" --request PUT --data "{\"Node\":\"$name\"}" 2>&1 &&
-            consul force-leave "$name" 2>&1
-    done
-}
-call() {
-    printf 'X-Consul-Token: %s\n' "$(cat "${CONSUL_HTTP_TOKEN_FILE:-/dev/null}")" |
-        curl --silent --show-error --fail --max-time 3 --output /dev/null --cacert "$CONSUL_CACERT" --header @- "$@"
+    local name address body
+    pick "$1" '.[] | select(.kind == "removed" and (.alive or .failed)) | "\(.name) \(.address) \({Node: .name})"' |
+        while read -r name address body; do
+            request "https://$CLIENT_SERVICE:$HTTPS_PORT/" --connect-to "::$address:" --max-time 3 >/dev/null 2>&1 ||
+                { send PUT catalog/deregister "$body" && consul force-leave "$name"; }
+        done
 }
 
 problems() {
-    # With as many voters as min-quorum, autopilot takes the vote of no server that is away. Set it here: Consul reads it
-    # from its configuration only when the cluster bootstraps, and the number of servers may have changed since. The
-    # pre-flight check reads it, and sets the other value while servers leave.
-    said=$(consul operator autopilot set-config -min-quorum="$voters" -server-stabilization-time=10s 2>&1) ||
+    local found said
+    # With as many voters as min-quorum, autopilot takes the vote of no server that is away. Consul reads it from its configuration
+    # only when the cluster bootstraps. The pre-flight check reads it, and sets the other value while servers leave.
+    said=$(consul operator autopilot set-config -min-quorum=$((${SERVERS##*-} + 1)) -server-stabilization-time=10s 2>&1) ||
         { echo "$said"; return; }
-    listed=$(consul members 2>&1) || { echo "$listed"; return; }
-    raft=$(consul operator raft list-peers 2>&1) || { echo "$raft"; return; }
-    dismiss_clients "$listed"
-
-    alive=$(echo "$listed" | only_alive)
-    # `uniq -u` prints the lines that occur once. A loop in a loop would take minutes with 5000 clients.
-    { declared; echo "$alive"; echo "$alive"; } | sort | uniq -u | sed 's/$/ is not alive/'
-    for member in $({ declared; declared; echo "$alive"; } | sort | uniq -u); do
-        # A DaemonSet has any number of clients, and Pulumi deletes those of the previous clientKind only after this check.
-        case $member in "client:${CLIENT_SERVICE%%.*}-"*) continue ;; esac
-        case " $OUTSIDE_AGENTS " in *" ${member#client:} "*) ;; *) echo "$member is not expected" ;; esac
-    done
-
-    peers=$(echo "$raft" | while read -r name _ _ state voter _; do echo "$name $state $voter"; done | grep -v "^Node ")
-    [ "$(echo "$peers" | grep -c " leader ")" = 1 ] || echo "Raft has no leader"
-    for server in $SERVERS; do
-        echo "$peers" | grep -q "^$server .* true$" || echo "server:$server is not a voter"
-    done
-    [ "$(echo "$peers" | grep -c .)" = "$voters" ] || echo "Raft's peers are not the servers declared: $peers"
+    found=$(agents) || return
+    dismiss_clients "$found"
+    pick "$found" '.[] | "\(.type):\(.name) is not "
+        + if .kind == "declared" and (.alive | not) then "alive" elif .kind == "foreign" and .alive then "expected" else empty end'
+    ask operator/raft/configuration '.Servers | (env.SERVERS | split(" ")) as $declared
+        | (select(any(.Leader) | not) | "Raft has no leader"),
+          "server:\(($declared - map(select(.Voter).Node))[]) is not a voter",
+          (select(length != ($declared | length)) | "The peers in Raft are not the declared servers: \(map(.Node) | join(" "))")'
 }
 
-# `agents`: print the host name of each declared agent, and HOST/ADDRESS of each other client that is alive: DNS does not know
-# it. Fail with a message if nobody says which these are.
-agents() {
-    listed=$(consul members 2>&1) || { echo "$listed"; return 1; }
-    declared | sed "s/^server:\(.*\)/\1.$SERVER_SERVICE/; s/^client:\(.*\)/\1.$CLIENT_SERVICE/"
-    echo "$listed" | while read -r name address status type _; do
-        case $status:$type:$name in "alive:client:${CLIENT_SERVICE%%.*}-"*) ;; *) continue ;; esac
-        case ${name##*-} in *[!0-9]*) ;; *) [ "${name##*-}" -ge "$CLIENTS" ] || continue ;; esac
-        echo "$name.$CLIENT_SERVICE/${address%:*}"
-    done
+# `each_agent CHECK`: run `CHECK TYPE HOST [ADDRESS]` for each agent in Kubernetes, up to five lines of output. DNS knows only
+# the declared agents.
+each_agent() {
+    local found type host address
+    found=$(agents) || return
+    pick "$found" 'sort_by(.type != "server")[] | select(.kind == "declared" or .alive and (.kind | IN("removed", "daemon")))
+        | "\(.type) \(.name).\(env[.type + "_service" | ascii_upcase]) \(if .kind == "declared" then "" else .address end)"' |
+        while read -r type host address; do "$1" "$type" "$host" "$address"; done 2>&1 | head -n 5
 }
 
-# `away`: print each agent outside Kubernetes that is not alive.
-away() {
-    alive=$(consul members 2>&1 | only_alive)
-    { for agent in $OUTSIDE_AGENTS; do echo "client:$agent"; done; echo "$alive"; echo "$alive"; } |
-        sort | uniq -u | sed 's/^client://'
-}
-
-# `wait_until_empty MESSAGE SECONDS COMMAND`: wait until the command prints nothing. After that time, print the message and
-# the last 20 lines of its output, and fail. `pulumi up` shows the end of the log, up to 2 KiB.
-wait_until_empty() {
-    started=$(date +%s)
-    deadline=$((started + $2))
-    while found=$("$3"); [ -n "$found" ]; do
-        now=$(date +%s)
-        # This update has renewed the certificates. After the agents have reloaded them, they get $2 s to recover.
-        if [ "$3" = problems ] && expired "$found" && [ "$now" -lt $((started + RELOAD_TIMEOUT)) ]; then
-            deadline=$((now + $2))
+# Print each port without the current certificate. Compare what every version of curl with OpenSSL prints.
+old_certificate() {
+    local expected ports port said found
+    case $1 in
+    server) expected=${CERTIFICATE_UNIT-$SERVER_VALIDITY} ports=$SERVER_PORTS ;;
+    client) expected=${CERTIFICATE_UNIT-$CLIENT_VALIDITY} ports=$CLIENT_PORTS ;;
+    esac
+    for port in $ports; do
+        # Only the handshake matters. The request fails at the RPC port, which accepts no ALPN, and at the gRPC port, which requires it.
+        said=$(curl --verbose --silent --show-error --no-alpn --max-time 3 --cacert "$CONSUL_CACERT" \
+            --connect-to "::$3:" --output /dev/null "https://$2:$port/" 2>&1)
+        if [ "${CERTIFICATE_UNIT-}" ]; then
+            found=$(echo "$said" | sed -n 's/.* subject: //p' | sed 's/.*OU *= *\(trusts CA [0-9a-z ]*[0-9]\).*/\1/')
+        else
+            found=$(echo "$said" | grep -Eo '(start|expire) date: .*')
         fi
-        if [ "$now" -ge "$deadline" ]; then
-            echo "$1 after $((now - started)) s:"
-            echo "$found" | tail -n 20
-            exit 1
-        fi
+        case $found in
+        "$expected") ;;
+        ?*) echo "$2:$port: another certificate, $(one_line "$found")" ;;
+        *) echo "$2:$port: $(echo "$said" | grep '^curl: ')" ;;
+        esac
+    done
+}
+
+# Print the agent unless it has loaded the current tokens. `DebugConfig.NodeMeta` would have the value with which it started.
+old_tokens() {
+    local said
+    said=$(request "https://$2:$HTTPS_PORT/v1/agent/self" --connect-to "::$3:" --max-time 3 2>&1) ||
+        { echo "${2%%.*}: $(one_line "$said")"; return; }
+    pick "$said" --arg name "${2%%.*}" '.Meta[env.GENERATION_META] | select(. != env.TOKEN_GENERATION)
+        | "\($name) uses tokens of the generation \(. // "unknown")"'
+}
+
+# Unless the members have exactly the declared gossip keys, print what is missing, and take the next step. Every member can read the
+# messages of every other at each step: install a key before any member uses it, and remove a key after no member uses it.
+rotate_keys() {
+    local pool found expected away method key state
+    # The kubelet may take some time to notice that the Secret has changed.
+    file_has_declared_keys || { echo "$KEYRING does not have the declared keys yet"; return; }
+    pool=$(member_keys) && found=$(agents) || return
+    expected=$(pick "$found" 'map(select(.kind == "declared" or .alive and .kind != "foreign")) | length')
+    pick "$pool" --argjson expected "$expected" '.NumNodes | select(. != $expected)
+        | "\(.) members have answered, and there should be \($expected)"' | grep . && return
+    away=$(pick "$found" 'map(select(.kind == "outside" and (.alive | not)).name) | join(" ")')
+    pick "$pool" --slurpfile wanted "$KEYRING" '. as $pool | $wanted[0] | first(
+        (.[] | select($pool.Keys[.] != $pool.NumNodes) | "POST \(.) installed on"),
+        (.[0] | select($pool.PrimaryKeys[.] != $pool.NumNodes) | "PUT \(.) the primary key of"),
+        "DELETE \((($pool.Keys | keys) - .)[]) removed from")' | while read -r method key state; do
+        # An agent that was away would keep the old keys, and could not join any more.
+        [ -z "$away" ] ||
+            fail "The gossip keys cannot change while these agents are away. Start them, or remove them from outsideAgents: $away"
+        send "$method" "$KEYRING_PATH" "$(echo "$key" | jq --raw-input '{Key: .}')" --max-time 30
+        echo "The gossip key with the fingerprint $(fingerprint "$key") is not $state every member"
+    done
+}
+
+# `wait_until_silent SECONDS MESSAGE COMMAND…`: wait until the command prints nothing; or fail with the end of its output.
+wait_until_silent() {
+    local seconds="$1" message="$2" started deadline found
+    shift 2
+    started=$(now) deadline=$((started + seconds))
+    while found=$("$@" 2>&1); [ "$found" ]; do
+        # This update has renewed the certificates. After the agents have reloaded them, they get the whole time to recover.
+        [ "$1" != problems ] || ! expired "$found" || [ "$(now)" -ge $((started + RELOAD_TIMEOUT)) ] || deadline=$(($(now) + seconds))
+        [ "$(now)" -lt "$deadline" ] || fail "$message after $(($(now) - started)) s:" "$(echo "$found" | tail -n 20)"
         sleep 1
     done
 }
 
-set -- $SERVERS
-voters=$#
-wait_until_empty "The cluster is not healthy" "$TIMEOUT" problems
-wait_until_empty "Not every agent serves its current certificate" "$RELOAD_TIMEOUT" outdated
-[ -z "${CONSUL_HTTP_TOKEN_FILE-}" ] || wait_until_empty "Not every agent uses its current token" "$RELOAD_TIMEOUT" outdated_tokens
-wait_until_empty "The members do not have the gossip keys of the setting gossipKeys" "$RELOAD_TIMEOUT" rotate
-echo "The cluster is healthy"
+main() {
+    wait_until_silent "$TIMEOUT" "The cluster is not healthy" problems
+    wait_until_silent "$RELOAD_TIMEOUT" "Not every agent serves its current certificate" each_agent old_certificate
+    [ -z "${CONSUL_HTTP_TOKEN_FILE-}" ] ||
+        wait_until_silent "$RELOAD_TIMEOUT" "Not every agent uses its current token" each_agent old_tokens
+    wait_until_silent "$RELOAD_TIMEOUT" "The members do not have the gossip keys of the setting gossipKeys" rotate_keys
+    echo "The cluster is healthy"
+}
+
+main

@@ -1,8 +1,15 @@
-# Run before every change that restarts or removes servers, or changes the gossip keys. Succeed if the running cluster is
-# ready for the change. Then make the servers that are not declared leave Raft, one at a time. preflight.py lists the scripts that
-# come before this file. Steps, exceptions and invariants: agents/README.md, Update.
+# Succeed if the running cluster is ready for a change that restarts or removes servers, or changes the gossip keys. Then make the
+# servers that are not declared leave Raft. Steps, exceptions and invariants: agents/README.md, The pre-flight check.
+#   $1  `servers` or `keys`, to only print why the servers or the gossip keys are not ready
+#   SERVERS, EVERY_SERVER  the names of the declared servers, and of all that a cluster can have
+#   SERVER_SERVICE, HTTPS_PORT  the Service that lists their pods
+#   MANAGEMENT_DIR  the tokens, if ACLs are enabled
+#   KEYRING, GOSSIP_FINGERPRINTS  the keys that pods get today, and the declared ones, the primary key first
+#   OLDEST_SOURCE  the oldest Consul that can be upgraded to this image in one step
+#   ALLOW_DEGRADED, STARTS_OVER  true or false
+#   TIMEOUT, RELOAD_TIMEOUT, ELECTION_SECONDS  how long to wait for the servers, for renewed certificates, and for a leader
 set -u
-headless=${CONSUL_HTTP_ADDR#https://}
+. library.sh
 
 # A server that has left starts again, as a non-voter. Autopilot lets it vote after this many seconds of stable health;
 # its pod must be gone before. But autopilot ignores this time while it has watched the servers for less than this time
@@ -14,164 +21,254 @@ LEADER_AGE=75
 # a server away, the server votes again at autopilot's next reconciliation, which is every 10 s (AutopilotInterval).
 RECONCILED=12
 
-declared() { case " $SERVERS " in *" $1 "*) ;; *) return 1 ;; esac }
+# `url_of SERVER`: the DNS name of a pod exists while the pod has an address. A call of a server's own Service would not tell a pod
+# that does not exist from one that does not answer: NetworkPolicies drop it.
+url_of() { echo "https://$1.$SERVER_SERVICE:$HTTPS_PORT"; }
 
-# `configure OPTION`: change autopilot's configuration, or end the script.
-configure() {
-    timeout 15 consul operator autopilot set-config "$1" || { echo "Autopilot's configuration could not be changed"; exit 1; }
+# `peers_at URL [OPTION…]`: print the servers in Raft that a server knows. This works without a leader.
+peers_at() (
+    CONSUL_HTTP_ADDR=$1 CONSUL_HTTP_TOKEN_FILE=''
+    shift
+    call status/peers --max-time 3 "$@"
+)
+
+# `look_at SERVER`: print `member` if the server belongs to a cluster, `new` if it never did, `down` if its pod runs no agent,
+# `none` if it has no pod, or else what went wrong.
+look_at() {
+    local said
+    if said=$(peers_at "$(url_of "$1")" 2>&1); then
+        pick "$said" 'if length == 0 then "new" else "member" end'
+        return
+    fi
+    # Unlike curl, `consul` tells a name that does not exist from a DNS server that fails or refuses.
+    case $(timeout 3 consul operator raft list-peers -http-addr="$(url_of "$1")" 2>&1) in
+    *": no such host"*)
+        # DNS also knows no pod if the Service that lists them is missing.
+        peers_at "https://$1.${SERVER_SERVICE#*.}:$HTTPS_PORT" --connect-timeout 1 >/dev/null 2>&1 &&
+            echo "runs, but the Service ${SERVER_SERVICE%%.*} does not list it (pulumi up creates it again)" || echo none
+        ;;
+    *":$HTTPS_PORT: connect: connection refused"*) echo down ;;
+    *) echo "does not answer: $said" | head -n 1 ;;
+    esac
 }
 
-# `elected`: set $found to the servers in Raft. Fail if there is no leader for $ELECTION_SECONDS s.
-elected() {
-    elected_by=$(($(date +%s) + ELECTION_SECONDS))
-    until found=$(servers); do
-        [ "$(date +%s)" -lt "$elected_by" ] || return 1
-        sleep 1
-    done
+# Print a line for each server: its name, and what `look_at` says. The other functions call these lines SEEN.
+look_at_all() {
+    local server
+    { for server in $EVERY_SERVER; do echo "$server $(look_at "$server")" & done; wait; } | sort
 }
 
-# `leaving LINES`: print the voters that are to go: those that are not healthy first, then the highest ordinal.
-leaving() {
-    echo "$1" | sort -k 3,3 -k 1,1r | while read -r name status _; do
-        declared "$name" || [ "$status" = non-voter ] || [ "$name" = unknown ] || echo "$name"
-    done
+# `use_member SEEN`: let all calls go to the first server that belongs to a cluster. Fail if there is none.
+use_member() {
+    local member
+    member=$(echo "$1" | grep -m 1 ' member$') && CONSUL_HTTP_ADDR=$(url_of "${member%% *}")
 }
 
-# `leader_age`: print for how many seconds the leader's autopilot has run at least: as long as it knows a stable server.
-leader_age() {
-    since=$(timeout 5 consul operator autopilot state -format=json | grep -o '"StableSince": "2[^.Z"]*' | sort | head -n 1)
-    since=${since##*\"}
-    since=$(date -u -d "${since%T*} ${since#*T}" +%s 2>&1) && echo $(($(date +%s) - since)) || echo 0
+# Print how many servers were declared when the health check last ran; 0 if it never did. It stores the number, which is odd, as
+# MinQuorum. Earlier versions stored the majority: 2 of 3, 4 of 7, and 3 of 5, which is taken for 3 until the health check runs
+# again. A server knows MinQuorum without a leader, unless it has restarted since.
+declared_before() { ask "operator/autopilot/configuration?stale" '.MinQuorum | if . > 0 and . % 2 == 0 then 2 * . - 1 else . end'; }
+
+# `unready_servers SEEN`: print each declared server that is not a healthy voter, and each voter that is unknown. Print nothing if
+# there is no cluster. Autopilot may need half a minute to find out that a server is dead, so SEEN counts too.
+unready_servers() {
+    local before found
+    use_member "$1" || { echo "$1" | grep -Ev ' (none|down|new)$'; return 0; }
+    before=$(declared_before 2>&1) || { echo "$before"; return; }
+    found=$(raft_servers 2>&1) || { echo "$found"; echo "$1" | grep -v ' none$'; return 0; }
+    pick "$found" --arg seen "$1" --argjson before "$before" '
+        def role: (if .healthy then "" else "unhealthy " end) + if .leads then "leader" elif .votes then "voter" else "non-voter" end;
+        def is_added: $before > 0 and (split("-") | last | tonumber) >= $before;
+        ([$seen | split("\n")[] | capture("(?<key>[^ ]+) (?<value>.*)")] | from_entries) as $seen
+        | ((env.SERVERS | split(" ")[]) as $name | (map(select(.name == $name)) | max_by(.votes)) as $server
+            | select(if $server.votes then ($server.healthy and $seen[$name] == "member") else ($name | is_added) end | not)
+            | "\($name) is not a healthy voter (in Raft: \(($server | values | role) // "no"); asked itself: \($seen[$name]))"),
+          (.[] | select(.name == "unknown" and .votes) | "The leader knows no name of the \(role) \(.id)")'
 }
 
-# `leave SERVER`: take a server out of Raft if the healthy servers that remain are a majority of the voters that remain.
-leave() {
-    leave_by=$(($(date +%s) + LEADER_AGE + 15))
-    while :; do
-        elected || { echo "$found"; return 1; }
-        # Autopilot may need half a minute to find out that a server is dead.
-        rest=$(echo "$found" | grep -v "^$1 " | while read -r name status well id; do
-            [ "$well" != true ] || [ "$(look "$name")" = member ] || well=false
-            echo "$name $status $well $id"
-        done)
-        if [ "$(healthy "$rest")" -lt "$(majority "$(voters "$rest")")" ]; then
-            why="of the $(voters "$rest") voters that would remain, only $(healthy "$rest") are healthy"
-        elif echo "$found" | grep -q "^$1 leader "; then
-            successor=$(echo "$rest" | grep ' voter true ' | sort | head -n 1)
-            why="it leads: $(timeout 15 consul operator raft transfer-leader -id="${successor##* }" 2>&1)"
-        elif [ "$(leader_age)" -lt "$LEADER_AGE" ]; then
-            why="the leader must have run for $LEADER_AGE s"
-        else
-            break
-        fi
-        # On a busy machine, autopilot may take a healthy server for unhealthy for some seconds.
-        [ "$(date +%s)" -lt "$leave_by" ] || { echo "$1 cannot leave: $why"; return 1; }
-        sleep 1
-    done
-    # A server that answers leaves by itself. Its container restarts, and the server joins as a non-voter.
-    at "$1" timeout 15 consul leave || timeout 15 consul force-leave "$1"
-    left_by=$(($(date +%s) + 30))
-    while [ "$(date +%s)" -lt "$left_by" ]; do
-        ! found=$(servers) || echo "$found" | grep -Eq "^$1 (leader|voter) " || { echo "$1 has left Raft"; return 0; }
-        sleep 1
-    done
-    echo "$1 is still a voter after 30 s"
-    return 1
-}
-
-# `restarts_first UNREADY COUNT`: succeed if only the last declared server is not ready, its pod runs no agent, and the number of
-# servers stays the same. A rolling update begins with this server and waits for its vote, so the update may repair it.
+# `restarts_first UNREADY`: succeed if only the last declared server is not ready, its pod runs no agent, and the number of servers
+# stays the same. A rolling update begins with this server and waits for its vote, so the update may repair it.
 restarts_first() {
     case $1 in "${SERVERS##* } is not "*"asked itself: down)") ;; *) return 1 ;; esac
-    [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$2" ]
+    [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$(server_count)" ]
+}
+server_count() { echo $((${SERVERS##*-} + 1)); }
+
+# `refuse_servers UNREADY`
+refuse_servers() {
+    echo "Not every server is a healthy voter, so no server may be restarted or removed. No server was changed."
+    echo "$1"
+    case $1 in
+    *"Resolving timed out"* | *"Could not resolve host"*)
+        fail "Pods of this cluster cannot resolve names. Their DNS server: $(grep nameserver /etc/resolv.conf)" \
+            "If the NetworkPolicies do not allow this server, set dnsAddresses: docs/platform.md, Use another DNS server."
+        ;;
+    *"asked itself: none)"*)
+        echo '"asked itself: none": the server has no running pod.' \
+            'kubectl describe pod says why, for example that no node has enough memory.'
+        ;;
+    esac
+    fail "Bring these servers back and run pulumi up again; or, if this update is the repair, set allowDegraded to true for it."
 }
 
-set -- $SERVERS
-[ "$STARTS_OVER" = false ] || { echo "The cluster was never healthy. It starts over, with new volumes."; exit; }
-
-started=$(date +%s)
-deadline=$((started + TIMEOUT))
-quiet=0 repairs=0
-while :; do
-    look_at_all
-    [ -z "$member" ] || CONSUL_HTTP_ADDR=$(url "$member")
-    [ -z "${MANAGEMENT_DIR-}" ] || choose_management_token >/dev/null
-    found=$(unready_servers)
-    [ -z "$found" ] && quiet=$((quiet + 1)) || quiet=0
-    restarts_first "$found" $# && repairs=$((repairs + 1)) || repairs=0
-    now=$(date +%s)
-    # In a rolling update, all servers can look healthy for a second between two restarts, so require three looks in a
-    # row; but one is enough if no server has a pod. A look that reached no server says nothing: the network of a new
-    # pod may need some seconds.
-    if [ "$quiet" = 3 ] || ! echo "$seen" | grep -qv ' none$'; then
-        break
-    elif [ "$repairs" = 3 ]; then
-        echo "The update goes on, because no other server restarts before this one votes:"
-        echo "$found"
-        break
-    elif [ -n "$found" ] && [ "$ALLOW_DEGRADED" = true ] && { [ -n "$member" ] || [ "$now" -ge "$deadline" ]; }; then
-        echo "allowDegraded is true, so the update goes on although not every server is a healthy voter:"
-        echo "$found"
-        break
-    elif expired "$found" && [ "$now" -lt $((started + RELOAD_TIMEOUT)) ]; then
-        # This update has renewed the certificates. After the servers have reloaded them, they get $TIMEOUT s to recover.
-        deadline=$(($(date +%s) + TIMEOUT))
-    elif [ -n "$found" ] && [ "$now" -ge "$deadline" ]; then
-        echo "Not every server is a healthy voter, so no server may be restarted or removed. No server was changed."
-        echo "$found"
-        # What curl says if a DNS server does not answer, or answers with an error.
-        case $found in *"Resolving timed out"* | *"Could not resolve host"*)
-            echo "Pods of this cluster cannot resolve names. Their DNS server: $(grep nameserver /etc/resolv.conf)"
-            echo "If the NetworkPolicies do not allow this server, set dnsAddresses: docs/platform.md, Use another DNS server."
-            exit 1 ;;
-        esac
-        case $found in *"asked itself: none)"*)
-            echo "\"asked itself: none\": the server has no running pod. kubectl describe pod says why, for example that no node has enough memory." ;;
-        esac
-        echo "Bring these servers back and run pulumi up again; or, if this update is the repair, set allowDegraded to true for it."
-        exit 1
-    fi
-    sleep 1
-done
-
-# A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
-if [ "$repairs" != 3 ] || ! file_has_declared_keys; then
-    [ -z "$member" ] || check_gossip || exit 1
-fi
-if [ -n "$member" ] && elected; then
-    check_version || exit 1
-    [ -n "$(leaving "$found")" ] && seconds=$STABILIZATION || seconds=10
-    configure -server-stabilization-time="${seconds}s"
-    # Again, because autopilot may let a server vote again.
-    for attempt in first second third; do
-        [ -n "$(leaving "$found")" ] || break
-        for server in $(leaving "$found"); do
-            leave "$server" || exit 1
-        done
-        sleep "$RECONCILED"
-        elected || { echo "$found"; exit 1; }
+# `unready_keys COUNTS`: print why a new pod with the declared keys and the running members could not read each other's messages.
+unready_keys() {
+    local primary="${GOSSIP_FINGERPRINTS%% *}" key all using
+    echo "$1" | grep -q "^$primary \([0-9]*\) \1 " ||
+        echo "Not every member has the key with the fingerprint $primary, which would become the primary key"
+    echo "$1" | while read -r key all _ using; do
+        [ "$using" = 0 ] || among "$key" "$GOSSIP_FINGERPRINTS" ||
+            echo "$using of $all members use the key with the fingerprint $key, which gossipKeys does not list"
     done
-    [ -z "$(leaving "$found")" ] || { echo "These servers vote again after they have left: $(leaving "$found")"; exit 1; }
+}
+
+check_keys() {
+    local counts found
+    if ! counts=$(retry "$TIMEOUT" "Not every member has told its gossip keys" key_counts); then
+        [ "$ALLOW_DEGRADED" = true ] || exit 1
+        echo "allowDegraded is true, so the update goes on."
+    elif found=$(unready_keys "$counts" | grep .); then
+        fail "The members are not ready for the gossip keys of the setting gossipKeys. Their keys have not changed." "$found" \
+            "If gossipKeys has changed, set it back and run pulumi up. See docs/operations.md, Rotate the gossip key."
+    fi
+}
+
+# `check_version SERVERS`: a minority may be newer than this image, so that a failed upgrade can be taken back.
+check_version() {
+    local said
+    said=$(pick "$1" --arg own "$(pick "$(consul version -format=json)" .Version)" '
+        def number: [scan("[0-9]+") | tonumber][:3];
+        (map(.version | select(. != "")) | sort_by(number)) as $all | ($all | map(select(number > ($own | number)))) as $newer
+        | if $all == [] then "Autopilot does not say which versions of Consul the servers run"
+          elif ($all[0] | number) < (env.OLDEST_SOURCE | number) then
+            "Consul \($all[0]) runs. It cannot be upgraded to \($own) in one step: set image to a version between them."
+          elif ($newer | length) * 2 > ($all | length) then
+            "\($newer | length) of \($all | length) servers run Consul \($all[-1]), and \($own) may not be able to read their data: "
+            + "set image to \($all[-1])."
+          else empty end') && [ -z "$said" ] || fail "$said"
+}
+
+elected() { retry "$ELECTION_SECONDS" "There is no leader" raft_servers; }
+configure() { timeout 15 consul operator autopilot set-config "$1" || fail "Autopilot's configuration could not be changed"; }
+
+# `leaving SERVERS`: print the voters that are to go: those that are not healthy first, then the highest ordinal.
+leaving() {
+    pick "$1" 'map(select(.votes and (.name | IN("unknown", (env.SERVERS | split(" ")[])) | not)))
+        | sort_by((.healthy | not), .name) | reverse[].name'
+}
+
+# `may_leave SERVER`: succeed if the healthy servers that remain are a majority of the voters that remain, and another one leads.
+may_leave() {
+    local found voters name healthy=0 successor=''
+    found=$(raft_servers) || return
+    voters=$(pick "$found" --arg name "$1" 'map(select(.votes and .name != $name)) | sort_by(.name)')
+    for name in $(pick "$voters" '.[] | select(.healthy).name'); do
+        [ "$(look_at "$name")" != member ] || healthy=$((healthy + 1)) successor=${successor:-$name}
+    done
+    [ "$healthy" -ge "$(majority "$(pick "$voters" length)")" ] ||
+        fail "Of the $(pick "$voters" length) voters that would remain, only $healthy are healthy"
+    holds "$voters" 'any(.leads)' || fail "It leads: $(timeout 15 consul operator raft transfer-leader \
+        -id="$(pick "$voters" --arg name "$successor" '.[] | select(.name == $name).id')" 2>&1)"
+    # The leader's autopilot has run for as long as it knows a stable server.
+    holds "$found" --argjson limit $(($(now) - LEADER_AGE)) "$EPOCH"'any(.[].stableSince | select(. > "2"); epoch <= $limit)' ||
+        fail "The leader must have run for $LEADER_AGE s"
+}
+
+has_left() { holds "$(raft_servers)" --arg name "$1" 'all(.name != $name or (.votes | not))'; }
+
+# `leave SERVER`: a server that answers leaves by itself. Its container restarts, and the server joins as a non-voter.
+leave() {
+    retry $((LEADER_AGE + 15)) "$1 cannot leave" may_leave "$1" || exit
+    timeout 15 consul leave -http-addr="$(url_of "$1")" || timeout 15 consul force-leave "$1"
+    retry 30 "$1 is still a voter" has_left "$1" || exit
+    echo "$1 has left Raft"
+}
+
+# `remove_servers SERVERS`: three times at most, because autopilot may let a server vote again.
+remove_servers() {
+    local names found name before
+    names=$(leaving "$1")
+    configure -server-stabilization-time="$([ "$names" ] && echo "$STABILIZATION" || echo 10)s"
+    for _ in 1 2 3; do
+        [ "$names" ] || break
+        for name in $names; do leave "$name"; done
+        sleep "$RECONCILED"
+        found=$(elected) || exit
+        names=$(leaving "$found")
+    done
+    [ -z "$names" ] || fail "These servers vote again after they have left: $names"
     # If the update is interrupted and taken back, the next one adds the servers that have left.
-    before=$(declared_before) || { echo "$before"; exit 1; }
-    [ "$before" -le $# ] || configure -min-quorum="$#"
-elif [ -n "$member" ] && [ "$ALLOW_DEGRADED" != true ]; then
-    echo "The cluster has lost its leader: $found"
-    exit 1
-else
-    # There is no quorum that a restart could take. But no server can leave Raft, so none may be removed.
-    undeclared=$(echo "$seen" | grep -Ev ' (none|new)$' | while read -r name _; do declared "$name" || echo "$name"; done)
-    known="" before=0
-    if [ -n "$member" ]; then
-        known=$(peers "$member") || { echo "$member does not answer: $known"; exit 1; }
-        before=$(declared_before) || before=0
+    before=$(declared_before) || exit
+    [ "$before" -le "$(server_count)" ] || configure -min-quorum="$(server_count)"
+}
+
+# `keep_servers SEEN`: without a leader, a restart takes no quorum. But no server can leave Raft, so none may be removed.
+keep_servers() {
+    local name peers='[]' before=0 undeclared=''
+    for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do among "$name" "$SERVERS" || undeclared=yes; done
+    if use_member "$1"; then
+        peers=$(peers_at "$CONSUL_HTTP_ADDR") || exit
+        before=$(declared_before 2>/dev/null) || before=0
     fi
-    if [ -n "$undeclared" ] || [ "$before" -gt $# ] || [ "$(echo "$known" | grep -o '"[^"]*"' | grep -c .)" -gt $# ]; then
-        echo "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)."
-        echo "Servers in Raft: ${known:-unknown}"
-        echo "$seen"
-        exit 1
+    [ -z "$undeclared" ] && [ "$before" -le "$(server_count)" ] && [ "$(pick "$peers" length)" -le "$(server_count)" ] ||
+        fail "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)." \
+            "Servers in Raft: $peers" "$1"
+}
+
+# `go_on SEEN REPAIRS`: take the steps that follow the wait for the servers.
+go_on() {
+    local found
+    use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
+    # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
+    { [ "$2" = 3 ] && file_has_declared_keys; } || check_keys
+    if found=$(elected); then
+        check_version "$found"
+        remove_servers "$found"
+    else
+        [ "$ALLOW_DEGRADED" = true ] || fail "The cluster has lost its leader."
+        keep_servers "$1"
     fi
-    [ -n "$member" ] && echo "There is no leader." || echo "No server reports a cluster."
-fi
-echo "The servers may be updated"
+}
+
+update() {
+    local started deadline seen found quiet=0 repairs=0
+    [ "$STARTS_OVER" = false ] || { echo "The cluster was never healthy. It starts over, with new volumes."; return; }
+    started=$(now) deadline=$((started + TIMEOUT))
+    while :; do
+        seen=$(look_at_all)
+        ! use_member "$seen" || [ -z "${MANAGEMENT_DIR-}" ] || choose_management_token 2>/dev/null
+        found=$(unready_servers "$seen") || fail "The servers could not be compared with the declaration"
+        if [ -z "$found" ]; then quiet=$((quiet + 1)); else quiet=0; fi
+        if restarts_first "$found"; then repairs=$((repairs + 1)); else repairs=0; fi
+        # In a rolling update, all servers can look healthy for a second between two restarts, so require three looks in a row; but
+        # one is enough if no server has a pod. A look that reached no server says nothing: a new pod's network may need some seconds.
+        if [ "$quiet" = 3 ] || ! echo "$seen" | grep -qv ' none$'; then
+            break
+        elif [ "$repairs" = 3 ]; then
+            printf '%s\n' "The update goes on, because no other server restarts before this one votes:" "$found"
+            break
+        elif [ "$found" ] && [ "$ALLOW_DEGRADED" = true ] && { use_member "$seen" || [ "$(now)" -ge "$deadline" ]; }; then
+            printf '%s\n' "allowDegraded is true, so the update goes on although not every server is a healthy voter:" "$found"
+            break
+        elif expired "$found" && [ "$(now)" -lt $((started + RELOAD_TIMEOUT)) ]; then
+            # This update has renewed the certificates. After the servers have reloaded them, they get $TIMEOUT s to recover.
+            deadline=$(($(now) + TIMEOUT))
+        elif [ "$found" ] && [ "$(now)" -ge "$deadline" ]; then
+            refuse_servers "$found"
+        fi
+        sleep 1
+    done
+    go_on "$seen" "$repairs"
+    echo "The servers may be updated"
+}
+
+main() {
+    local counts
+    case ${1-} in
+    servers) unready_servers "$(look_at_all)" ;;
+    keys) [ -z "$GOSSIP_FINGERPRINTS" ] || ! counts=$(key_counts) || unready_keys "$counts" ;;
+    *) update ;;
+    esac
+}
+
+main "$@"

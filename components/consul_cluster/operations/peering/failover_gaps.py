@@ -4,10 +4,10 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from consul_cluster.applications.envoy import LABELS
-from consul_cluster.applications.sidecar import container_name
+from consul_cluster.catalog.sidecar import container_name
 from consul_cluster.consul.acl_tokens import GATEWAY_SERVICE
 from consul_cluster.consul.agent_config import MESH_PORT
+from consul_cluster.mesh.envoy import LABELS
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.server import selector
 from consul_cluster.operations.terminal import OperationError

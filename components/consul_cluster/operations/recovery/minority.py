@@ -33,8 +33,8 @@ about_agent || {{ [ $? = 7 ] && [ ! -e {VOTER_FILE} ] && echo empty; }}
 # nobody to whom the server could hand over.
 _FORM_CLUSTER = f"""
 leader=$(curl --silent --fail --max-time 5 {OWN_URL}/v1/status/leader)
-[ "$leader" = '""' ] || {{ echo "There is a leader now: $leader"; exit 1; }}
-printf '[{{"id": "%s", "address": "%s", "non_voter": false}}]' "$1" "$2" >{DATA_DIR}/raft/peers.json
+[ "$(echo "$leader" | jq length)" = 0 ] || {{ echo "There is a leader now: $leader"; exit 1; }}
+jq --null-input --arg id "$1" --arg address "$2" '[{{$id, $address, non_voter: false}}]' >{DATA_DIR}/raft/peers.json
 (sleep 1; kill 1) >/dev/null 2>&1 &
 """
 

@@ -1,30 +1,14 @@
 """Rotate the gossip key."""
 
 from consul_cluster.changes.record import fingerprint_name
-from consul_cluster.consul.agent_config import CA_CERTIFICATE, OWN_URL, TLS_DIR
-from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation.steps import Rotation, Step, Target, rotate, steps
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.settings.generations import GOSSIP_KEYS
 
-# Print `accepted` or `primary`, the fingerprint and the number of members for each key, and then the number of members.
-_KEYS_OF_MEMBERS = (
-    read_script(SCRIPTS / "gossip.sh")
-    + """
-tries=0
-until look_at_keys; do
-    tries=$((tries + 1))
-    [ "$tries" -lt 10 ] || { echo "$said" >&2; exit 1; }
-    sleep 1
-done
-for pair in $keys; do echo "accepted $(fingerprint "${pair%:*}") ${pair##*:}"; done
-for pair in $primary_keys; do echo "primary $(fingerprint "${pair%:*}") ${pair##*:}"; done
-echo "members $all"
-"""
-)
+_KEY_COUNTS = with_library('set +e; retry 10 "Not every member has told its gossip keys" key_counts')
 
 
 def rotate_gossip(target: Target, server: Server) -> str:
@@ -50,13 +34,13 @@ def _proof(target: Target, cluster: RecordedCluster, server: Server) -> str:
     """
     (generation,) = cluster.generations(GOSSIP_KEYS)
     wanted = cluster.record[fingerprint_name(GOSSIP_KEYS, generation)]
-    environment = f"CONSUL_CACERT={TLS_DIR}/{CA_CERTIFICATE} CONSUL_HTTP_ADDR={OWN_URL}\n"
     count = len(cluster.server_pods) + len(server.clients()) + len(cluster.record.get("outsideAgents", ()))
-    found = server.run(environment + _KEYS_OF_MEMBERS).splitlines()
-    if found != [f"accepted {wanted} {count}", f"primary {wanted} {count}", f"members {count}"]:
+    found = [line.split() for line in server.run(_KEY_COUNTS).splitlines()]
+    if found != [[wanted, *[str(count)] * 3]]:
+        keys = (f"of {members} members, {have} accept and {use} use {key}" for key, members, have, use in found)
         raise OperationError(
             f"not all {count} members have the key {generation}, with the fingerprint {wanted}, as their only one: "
-            f"{'; '.join(found)}. Run the health check, which sets it: pulumi up --stack {target.stack} "
+            f"{'; '.join(keys)}. Run the health check, which sets it: pulumi up --stack {target.stack} "
             f"--target-replace '**Job::{server.naming.health}'"
         )
     return f"All {count} members accept and use the gossip key {generation} alone, and refuse every other"

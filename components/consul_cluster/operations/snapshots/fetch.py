@@ -4,16 +4,14 @@ import json
 from pathlib import Path
 
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
 from consul_cluster.operations.snapshots.save import new_file, receive
 from consul_cluster.operations.temporary_pod import temporary_pod
 from consul_cluster.operations.terminal import OperationError
 
-_OPEN = (
-    read_script(SCRIPTS / "snapshot_repository.sh") + "open_repository || { echo 'There is no snapshot yet'; exit 1; }"
-)
+_PROGRAM = f"set +e\n{read_program(SCRIPTS / 'snapshots.sh')}"
 
 
 def fetch(stack: str, cluster: RecordedCluster, snapshot: str, file: Path) -> None:
@@ -30,5 +28,5 @@ def fetch(stack: str, cluster: RecordedCluster, snapshot: str, file: Path) -> No
     print("Waiting for a pod that can read the snapshots", flush=True)
     with new_file(file) as writable, temporary_pod(server, name, template) as pod:
         check_context(stack, cluster, pod.run(CA_CERTIFICATES))
-        pod.run(f'{_OPEN}\nrestic restore --retry-lock 5m "$1" --target "$WORK"', snapshot)
+        pod.run(_PROGRAM, "fetch", snapshot)
         receive(pod, "$WORK/consul.snap", writable)

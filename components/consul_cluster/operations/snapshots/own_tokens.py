@@ -18,7 +18,7 @@ _MANAGEMENT = {"Bootstrap Token (Global Management)", "Master Token"}
 
 # Print what the script says only if it fails. A config entry of the snapshot may be in the way of the stack's, and the
 # restore must still come to its end.
-_RUN_JOB = f'said=$(sh -c "$1") || {{ status=$?; echo "$said"; [ "$status" = {ENTRIES_REFUSED} ]; }}'
+_RUN_JOB = f'said=$("$@" 2>&1) || {{ status=$?; echo "$said"; [ "$status" = {ENTRIES_REFUSED} ]; }}'
 
 # A Go template that prints the keys of a Secret, without the values.
 _KEYS = "{{range $key, $value := .data}}{{$key}} {{end}}"
@@ -39,7 +39,7 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
     with temporary_pod(server, cluster.naming.acl, template) as pod:
 
         def create() -> None:
-            if refused := pod.run(_RUN_JOB, template["spec"]["containers"][0]["command"][-1]):
+            if refused := pod.run(_RUN_JOB, *template["spec"]["containers"][0]["command"]):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
                 print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
             _delete_others(server, declared)

@@ -7,8 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from consul_cluster.identity import COMPONENT_LABEL
-from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.server import Server, agent_container
 from consul_cluster.operations.snapshots.registrations import Registration
 from consul_cluster.operations.snapshots.save import open_file
@@ -23,22 +22,16 @@ _OF_SERVERS_ONLY = ("affinity", "topologySpreadConstraints", "initContainers")
 
 # The server accepts the management token of the cluster, so the same calls work for both. Consul creates this token
 # again after it has restored a snapshot. If it cannot read a complete snapshot, the server ends: its log says why.
-_RESTORE = (
-    read_script(SCRIPTS / "start_test_server.sh")
-    + f"""
+_RESTORE = with_library(f"""
 cd /tmp
 cat >file.snap
 consul snapshot inspect file.snap >/dev/null
 mkdir config
-if [ -e "$token" ]; then
-    acl='{{"acl": {{"enabled": true, "tokens": {{"initial_management": "%s"}}}}}}'
-    printf "$acl" "$(cat "$token")" >config/acl.json
-fi
-TIMEOUT={_LEADER_SECONDS}
-start_server -config-dir=config || {{ tail agent.log; exit 1; }}
+[ ! -e "$token" ] ||
+    jq --raw-input '{{acl: {{enabled: true, tokens: {{initial_management: .}}}}}}' "$token" >config/acl.json
+start_temporary_server {_LEADER_SECONDS} -config-dir=config
 consul snapshot restore file.snap || {{ grep ^panic: agent.log || tail agent.log; exit 1; }}
-"""
-)
+""")
 
 
 @contextmanager
@@ -63,9 +56,9 @@ def registrations_in(temporary: Server) -> list[Registration]:
     """Return the nodes, services and checks in the snapshot that a temporary server has restored."""
     # Other lines have secrets. They stay in the pod.
     lines = temporary.run(
-        """set -o pipefail; consul snapshot decode /tmp/file.snap | sed -n '/"Type":"Register"}$/p'"""
+        """set -o pipefail; consul snapshot decode /tmp/file.snap | jq -c 'select(.Type == "Register").Data'"""
     )
-    return [json.loads(line)["Data"] for line in lines.splitlines()]
+    return [json.loads(line) for line in lines.splitlines()]
 
 
 def server_template(stateful_set: Mapping[str, Any], labels: Mapping[str, str]) -> dict[str, Any]:

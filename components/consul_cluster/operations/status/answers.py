@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
-from consul_cluster import agents, jobs
 from consul_cluster.changes.record import ACCESSORS, fingerprint_name
-from consul_cluster.consul.agent_config import CA_CERTIFICATE, DATA_DIR, HTTPS_PORT, TLS_DIR
+from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.jobs import SCRIPTS
+from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context, selector
 from consul_cluster.operations.status.last_update import update_problem
@@ -63,22 +63,8 @@ timeout() (
 )
 """
 
-# The pre-flight check's first look at the servers, and at the gossip keys of all members.
-_UNREADY_SERVERS = (
-    f"set +e\n{_TIMEOUT}"
-    + read_script(agents.SCRIPTS / "servers.sh", jobs.SCRIPTS / "unready_servers.sh")
-    + """
-look_at_all
-[ -z "$member" ] || CONSUL_HTTP_ADDR=$(url "$member")
-unready_servers
-true
-"""
-)
-_UNREADY_KEYS = (
-    "set +e\n"
-    + read_script(jobs.SCRIPTS / "gossip.sh", jobs.SCRIPTS / "check_gossip.sh")
-    + '[ -z "$GOSSIP_FINGERPRINTS" ] || ! look_at_keys || not_ready\n'
-)
+# The pre-flight check, which can also only look at the servers, or at the gossip keys of all members.
+_PREFLIGHT = f"set +e\n{_TIMEOUT}{read_program(SCRIPTS / 'preflight.sh')}"
 
 
 @dataclass(frozen=True)
@@ -159,10 +145,10 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         check_context(stack, cluster, server.run(CA_CERTIFICATES))
         members = pool.submit(_members, server)
         raft_peers = pool.submit(_raft_peers, server)
-        keys = pool.submit(_findings, server, cluster, pods, _UNREADY_KEYS)
+        keys = pool.submit(_findings, server, cluster, pods, "keys")
         tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
         peerings = peerings_of(server) if cluster.peers else None
-        unready = _findings(server, cluster, pods, _UNREADY_SERVERS)
+        unready = _findings(server, cluster, pods, "servers")
         if unready is None:
             unready = ["The pre-flight check's look at the servers did not end: look again"]
         return Answers(
@@ -254,18 +240,18 @@ def _token_problem(stack: str, cluster: RecordedCluster, server: Server, *, lead
         return None
 
 
-def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], script: str) -> list[str] | None:
+def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], part: str) -> list[str] | None:
     """Return what a part of the pre-flight check finds; None if it fails."""
     environment = "".join(f"export {key}={shlex.quote(value)}\n" for key, value in _environment(cluster, pods).items())
     with suppress(OperationError):
-        return replace(server, timeout_seconds=_PREFLIGHT_TIMEOUT_SECONDS).run(environment + script).splitlines()
+        patient = replace(server, timeout_seconds=_PREFLIGHT_TIMEOUT_SECONDS)
+        return patient.run(environment + _PREFLIGHT, part).splitlines()
     return None
 
 
 def _environment(cluster: RecordedCluster, pods: Collection[str]) -> dict[str, str]:
     """Return the variables of the pre-flight check's script: components/consul_cluster/jobs/preflight.py."""
     naming = cluster.naming
-    headless = f"{naming.host(naming.name)}:{HTTPS_PORT}"
     servers = naming.server_pods(int(cluster.settings["serverReplicas"]))
     fingerprints = [
         cluster.record.get(fingerprint_name(GOSSIP_KEYS, generation), "")
@@ -274,8 +260,7 @@ def _environment(cluster: RecordedCluster, pods: Collection[str]) -> dict[str, s
     return {
         "SERVERS": " ".join(servers),
         "EVERY_SERVER": " ".join(name for name in naming.server_pods(MOST_SERVERS) if name in (*servers, *pods)),
-        "CONSUL_HTTP_ADDR": f"https://{headless}",
-        "CONSUL_CACERT": f"{TLS_DIR}/{CA_CERTIFICATE}",
-        "headless": headless,
+        "SERVER_SERVICE": naming.host(naming.name),
+        "HTTPS_PORT": str(HTTPS_PORT),
         "GOSSIP_FINGERPRINTS": " ".join(fingerprints).strip(),
     }

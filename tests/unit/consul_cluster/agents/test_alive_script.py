@@ -9,7 +9,8 @@ from signal import SIGTERM
 import pytest
 
 from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import shell
+from tests.support.image import run_in_image
 from tests.support.scripts import CLOCK_START, write_program
 
 SCRIPT = SCRIPTS / "alive.sh"
@@ -31,16 +32,10 @@ def probe(folder: Path, answer: str = "exit 0") -> tuple[int, str, bool]:
     started.touch()
     os.utime(started, (CLOCK_START, CLOCK_START))
     with subprocess.Popen(["sleep", "60"]) as agent:
-        result = subprocess.run(
-            ["sh", "-c", read_script(SCRIPT), "alive", URL, folder / "wal", started, str(agent.pid)],
-            env={"PATH": f"{folder}:/usr/bin:/bin"},
-            capture_output=True,
-            text=True,
-            check=False,
-        )
+        command = shell(SCRIPT, str(folder / "wal"), str(started), str(agent.pid))
+        code, said = run_in_image(folder, command, {"CONSUL_HTTP_ADDR": URL})
         agent.kill()
-    assert result.stderr == ""
-    return result.returncode, result.stdout, agent.returncode == -SIGTERM
+    return code, said, agent.returncode == -SIGTERM
 
 
 def log_file(folder: Path, name: str, *, header: bytes, size: int, seconds: int = 20) -> None:

@@ -6,19 +6,19 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import with_library
+from tests.support.image import image_path, run_in_image
 from tests.support.scripts import DECLARED, keyring_environment
 
-SCRIPT = SCRIPTS / "keyring.sh"
+COMMAND = ["sh", "-uc", with_library("copy_keyring")]
 # As an agent writes it.
 OWN = '[\n  "key of the agent"\n]'
 
 
 def start(folder: Path) -> Path:
     """Run the script as at a container's start, and return the agent's file."""
-    environment = {"PATH": "/usr/bin:/bin", **keyring_environment(folder)}
-    subprocess.run(["sh", "-uc", f"{read_script(SCRIPT)}copy_keyring"], env=environment, check=True)
+    environment = keyring_environment(folder)
+    assert run_in_image(folder, COMMAND, environment) == (0, "")
     return Path(environment["AGENT_KEYRING"])
 
 
@@ -56,10 +56,6 @@ def test_a_new_pod_with_a_full_disk_can_start_with_the_keys_that_it_has(tmp_path
 
 
 def test_without_a_secret_no_agent_starts(tmp_path: Path) -> None:
-    keyring_environment(tmp_path)
-    environment = {"PATH": "/usr/bin:/bin", **keyring_environment(tmp_path), "KEYRING": str(tmp_path / "missing")}
-    result = subprocess.run(
-        ["sh", "-uc", f"{read_script(SCRIPT)}copy_keyring"], env=environment, check=False, capture_output=True
-    )
-    assert result.returncode != 0
+    environment = keyring_environment(tmp_path) | {"KEYRING": str(tmp_path / "missing"), "PATH": image_path(tmp_path)}
+    assert subprocess.run(COMMAND, env=environment, check=False, capture_output=True).returncode != 0
     assert not (tmp_path / "keyring-copied").exists()

@@ -9,16 +9,16 @@ from pathlib import Path
 import pytest
 
 from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
+from tests.support.image import image_path
 from tests.support.scripts import fake_clock, keyring_environment, write_program
 
-SCRIPT = read_script(SCRIPTS / "keyring.sh", SCRIPTS / "start_client.sh")
 SERVERS = "https://consul-ui.consul.svc:8501"
-OPTIONS = "--silent --show-error --fail-with-body --max-time 3 --cacert ca.pem --header @-"
-QUESTION = f"{OPTIONS} {SERVERS}/v1/catalog/service/consul"
+OPTIONS = "--silent --show-error --fail-with-body --max-time 10 --cacert ca.pem --header @-"
+QUESTION = f"{OPTIONS} {SERVERS}/v1/catalog/service/consul --max-time 3"
 JOIN_URL = "http://127.0.0.1:8500/v1/agent/join/consul.consul.svc"
-JOINING = f"--silent --max-time 90 --header @- --request PUT {JOIN_URL}"
+JOINING = f"{OPTIONS} {JOIN_URL} --request PUT --max-time 90"
 
 # Make `sleep 20` fail, which ends the loop of joins before its first join.
 NO_JOINS = "[ $1 != 20 ] || exit 1"
@@ -35,12 +35,12 @@ def start(folder: Path, answer: str, sleep: str = NO_JOINS, header: str = "", ag
     write_program(folder, "curl", f"{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
     fake_clock(folder)
     write_program(folder, "sleep", sleep)
-    environment = {"PATH": f"{folder}:/usr/bin:/bin", "SERVERS": SERVERS, "JOIN_URL": JOIN_URL, "CA_FILE": "ca.pem"}
-    environment |= keyring_environment(folder)
+    environment = {"PATH": image_path(folder), "CONSUL_SERVERS_URL": SERVERS, "JOIN_URL": JOIN_URL}
+    environment |= keyring_environment(folder) | {"CONSUL_CACERT": "ca.pem"}
     if header:
         (folder / "token").write_text(header)
         environment["CONSUL_HTTP_TOKEN_FILE"] = str(folder / "token")
-    command = ["sh", "-c", SCRIPT, "start", "-bind=10.0.0.1", "-client=127.0.0.1 10.0.0.1"]
+    command = shell(SCRIPTS / "start_client.sh", "-bind=10.0.0.1", "-client=127.0.0.1 10.0.0.1")
     # In a process group of its own, as in a container: the script may stop the whole group.
     return subprocess.Popen(
         command,
@@ -86,19 +86,19 @@ def test_it_sends_its_token_in_a_header(tmp_path: Path) -> None:
 
 
 def test_the_agent_starts_when_a_server_answers(tmp_path: Path) -> None:
-    printed = output(start(tmp_path, "[ $asked -gt 4 ] || { echo refused; exit 1; }"))
+    printed = output(start(tmp_path, "[ $asked -gt 4 ] || { echo refused; exit 22; }"))
     assert printed == f"Waiting for a server at {SERVERS}: refused\n"
     assert calls(tmp_path) == [*[QUESTION] * 5, AGENT]
 
 
 def test_every_30_seconds_it_prints_what_it_last_saw(tmp_path: Path) -> None:
-    answers = "case $asked in 1) echo refused ;; [2-9] | [1-4]?) echo forbidden ;; 6?) exit 0 ;; esac; exit 1"
+    answers = "case $asked in 1) echo refused ;; [2-9] | [1-4]?) echo forbidden ;; 6?) exit 0 ;; esac; exit 22"
     printed = output(start(tmp_path, answers), 60)
     seen = [line.rpartition(": ")[2] for line in printed.splitlines()]
     assert seen == ["refused", "forbidden"]
 
 
-@pytest.mark.parametrize("answer", ["echo refused; exit 1", "exec /bin/sleep 60"], ids=["refused", "no answer"])
+@pytest.mark.parametrize("answer", ["echo refused; exit 22", "exec /bin/sleep 60"], ids=["refused", "no answer"])
 def test_it_stops_at_once_while_it_waits(tmp_path: Path, answer: str) -> None:
     process = start(tmp_path, answer, sleep="exec /bin/sleep 60")
     wait_for("question", lambda: calls(tmp_path))

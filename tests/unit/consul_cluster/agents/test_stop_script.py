@@ -1,15 +1,15 @@
 """The servers' preStop script, with a fake `consul` that logs its arguments, and a clock that takes no time."""
 
-import subprocess
 from collections.abc import Collection
 from pathlib import Path
 
 import pytest
 
 from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.quorum import majority
-from tests.support.autopilot import AUTOPILOT_HEADER, autopilot_server
+from tests.support.autopilot import autopilot_server, autopilot_state, fake_curl
+from tests.support.image import run_in_image
 from tests.support.scripts import fake_clock, write_program
 
 TRANSFER = "management operator raft transfer-leader"
@@ -34,39 +34,36 @@ def stop(
         for server in range(voters)
     ]
     write_state(folder, [*servers, autopilot_server(9, "non-voter")])
-    return run(folder, me, f"cat {folder}/state", f"echo leader = {str(me == leader).lower()}", transfer, limit=limit)
+    return run(folder, me, me == leader, transfer, limit=limit)
 
 
 def write_state(folder: Path, servers: list[str]) -> None:
-    (folder / "state").write_text("".join([AUTOPILOT_HEADER, *servers]))
+    (folder / "state").write_text("".join(servers))
 
 
 def run(
-    folder: Path, me: int, state: str, info: str, transfer: str = "", answers: str = "", limit: int = 20
+    folder: Path, me: int, leads: bool, transfer: str = "", answers: str = "", limit: int = 20, elected: str = ":"
 ) -> tuple[list[str], int]:
-    """Stop server `me`, which waits at most `limit` seconds. The strings are what each program does, as shell code."""
-    write_program(folder, "curl", answers)
-    calls = f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls'
-    program = f'case "$*" in *"autopilot state") {state};; info) {info} ;; *) {calls}; {transfer} ;; esac'
-    write_program(folder, "consul", program)
-    (folder / "calls").touch()
-    (folder / "ticks").touch()
-    fake_clock(folder)
-    environment = {
-        "PATH": f"{folder}:/usr/bin:/bin",
-        "SERVERS": "https://consul-ui.here.svc:8501",
-        "POD_NAME": f"consul-{me}",
-        "MANAGEMENT_TOKEN_FILE": "management",
+    """Stop server `me`, which waits at most `limit` seconds. Each `curl` begins with the shell code `answers`."""
+    api = {
+        "*/autopilot/state": f"{elected} || exit 22; {autopilot_state(f'cat {folder}/state')}",
+        "*/agent/self": f"""echo '{{"Stats": {{"consul": {{"leader": "{str(leads).lower()}"}}}}}}'""",
     }
-    script = read_script(SCRIPTS / "servers.sh", SCRIPTS / "stop.sh")
-    result = subprocess.run(
-        ["sh", "-c", script, "stop", str(limit), "10", "http://127.0.0.1:8500"],
-        env=environment,
-        capture_output=True,
-        check=False,
-    )
-    assert result.returncode == 0, result.stderr
-    return (folder / "calls").read_text().splitlines(), (folder / "ticks").read_text().count("\n") - 1
+    fake_curl(folder, api, answers)
+    write_program(folder, "consul", f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls; {transfer}')
+    for name in ("calls", "ticks", "management"):
+        (folder / name).touch()
+    fake_clock(folder)
+    token = str(folder / "management")
+    pod = {
+        "CONSUL_SERVERS_URL": "https://consul-ui.here.svc:8501",
+        "POD_NAME": f"consul-{me}",
+        "MANAGEMENT_TOKEN_FILE": token,
+    }
+    code, said = run_in_image(folder, shell(SCRIPTS / "stop.sh", str(limit), "10"), pod)
+    assert code == 0, said
+    calls = (folder / "calls").read_text().replace(f"{folder}/", "").splitlines()
+    return calls, (folder / "ticks").read_text().count("\n") - 1
 
 
 def test_a_follower_stops_at_once(tmp_path: Path) -> None:
@@ -76,12 +73,12 @@ def test_a_follower_stops_at_once(tmp_path: Path) -> None:
 def test_a_server_waits_for_one_that_autopilot_has_not_found_dead(tmp_path: Path) -> None:
     write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter"), autopilot_server(2, "voter")])
     answers = "case $* in *https://consul-2.here.svc:8501/) exit 7 ;; esac"
-    assert run(tmp_path, 1, f"cat {tmp_path}/state", "", answers=answers) == ([], 20)
+    assert run(tmp_path, 1, False, answers=answers) == ([], 20)
 
 
 def test_a_server_does_not_wait_for_services_that_are_deleted(tmp_path: Path) -> None:
     write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter"), autopilot_server(2, "voter")])
-    assert run(tmp_path, 1, f"cat {tmp_path}/state", "", answers="exit 6") == ([], 0)
+    assert run(tmp_path, 1, False, answers="case $url in https*) exit 6 ;; esac") == ([], 0)
 
 
 def test_a_leader_hands_over(tmp_path: Path) -> None:
@@ -125,22 +122,19 @@ def test_a_server_that_raft_does_not_list_stops_at_once(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(("answers", "seconds"), [("", 10), ("exit 7", 0)], ids=["no leader", "no agent"])
 def test_without_a_leader_it_stops_sooner(tmp_path: Path, answers: str, seconds: int) -> None:
-    # Without a leader, a server that has restarted may not know the token.
-    denied = "echo Permission denied >&2; exit 1"
-    assert run(tmp_path, 1, "echo No cluster leader >&2; exit 1", denied, answers=answers) == ([], seconds)
+    assert run(tmp_path, 1, False, answers=answers, elected="false") == ([], seconds)
 
 
 def test_the_wait_for_an_election_begins_with_the_last_answer(tmp_path: Path) -> None:
     servers = [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)]
     write_state(tmp_path, servers)
-    state = f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ] && cat {tmp_path}/state"
-    assert run(tmp_path, 0, state, "true") == ([], 16)
+    assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ]") == ([], 16)
 
 
 def test_a_leader_that_autopilot_does_not_know_yet_hands_over(tmp_path: Path) -> None:
     servers = [autopilot_server(server, "leader" if server == 1 else "voter") for server in range(3)]
     write_state(tmp_path, servers)
-    assert run(tmp_path, 0, f"cat {tmp_path}/state", "echo leader = true") == ([TRANSFER], 0)
+    assert run(tmp_path, 0, True) == ([TRANSFER], 0)
 
 
 @pytest.mark.parametrize("voters", range(2, 8))

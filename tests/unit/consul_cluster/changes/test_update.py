@@ -300,7 +300,7 @@ class Backend:
 @pytest.mark.parametrize("failures", [0, 1, 5, 100])
 def test_a_read_of_the_state_that_fails_is_tried_again(failures: int, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pulumi.runtime, "invoke", Backend(failures).invoke)
-    monkeypatch.setattr("consul_cluster.changes.stack_state._READ_INTERVAL_SECONDS", 0)
+    monkeypatch.setattr("consul_cluster.engine.stack._READ_INTERVAL_SECONDS", 0)
     if failures == 100:
         with pytest.raises(RuntimeError, match="EOF"):
             read_update("consul", production())

@@ -1,210 +1,87 @@
-"""The health check's script, with a fake `consul`."""
+"""The health check with members and certificates that tests/pods has not: many, of other kinds, in other forms."""
 
-import re
-import subprocess
+import json
 from pathlib import Path
 
 import pytest
 
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
+from tests.support.autopilot import fake_curl
+from tests.support.image import functions_of, run_in_image
 from tests.support.scripts import fake_clock, write_program
 
 # The gossip keys are those declared.
-ROTATED = "rotate() { :; }\n"
-SCRIPT = ROTATED + read_script(SCRIPTS / "expired.sh", SCRIPTS / "certificates.sh", SCRIPTS / "check_health.sh")
-
-VALIDITY = {
-    "SERVER": "start date: Nov  9 20:38:04 2026 GMT\nexpire date: Nov  9 20:38:04 2027 GMT",
-    "CLIENT": "start date: Nov  9 20:38:05 2026 GMT\nexpire date: Nov  9 20:38:05 2027 GMT",
-}
-OTHER = "start date: Nov 9 20:38:04 2025 GMT"
+SCRIPT = functions_of(SCRIPTS / "check_health.sh") + "rotate_keys() { :; }\nmain"
 UNIT = "trusts CA 1 2 key 3"
-
-MEMBERS = """\
-Node             Address        Status  Type    Build   Protocol  DC   Partition  Segment
-consul-0         10.0.0.1:8301  alive   server  1.22.6  2         dc1  default    <all>
-consul-1         10.0.0.2:8301  alive   server  1.22.6  2         dc1  default    <all>
-consul-2         10.0.0.3:8301  alive   server  1.22.6  2         dc1  default    <all>
-consul-client-0  10.0.0.4:8301  alive   client  1.22.6  2         dc1  default    <default>
-gone             10.0.0.5:8301  left    client  1.22.6  2         dc1  default    <default>
-"""
-PEERS = """\
-Node      ID  Address        State     Voter  RaftProtocol  Commit Index  Trails Leader By
-consul-0  a   10.0.0.1:8300  follower  true   3             20            0 commits
-consul-1  b   10.0.0.2:8300  leader    true   3             20            -
-consul-2  c   10.0.0.3:8300  follower  true   3             20            0 commits
-"""
+HEALTHY = (0, "The cluster is healthy\n")
 
 
-def check(
-    folder: Path,
-    members: str,
-    peers: str,
-    code: int = 0,
-    curl: str = "",
-    unit: str | None = None,
-    answers: int = 0,
-    **changes: str,
-) -> tuple[int, str]:
-    """Return the script's exit code and output, after three seconds on a fake clock.
+def member(name: str, role: str = "node", address: str = "10.0.0.1") -> dict:
+    return {"Name": name, "Addr": address, "Status": 1, "Tags": {"role": role}}
 
-    All agents serve their current certificates, unless the script `curl`, with the address in $at, says otherwise. With
-    a `unit`, the script knows only the unit in their subject. `consul members` ends with `code` after `answers` calls.
-    `changes` are changed environment variables.
-    """
-    write_program(
-        folder,
-        "curl",
-        f"""for at in "$@"; do :; done; echo "$at" >> {folder}/asked
-{curl}
-case $at in *client*) echo '{VALIDITY["CLIENT"]}' ;; *) echo '{VALIDITY["SERVER"]}' ;; esac | sed 's/^/*  /' >&2""",
-    )
-    (folder / "members").write_text(members)
-    (folder / "peers").write_text(peers)
-    write_program(
-        folder,
-        "consul",
-        f"""case "$1 $2" in
-members*) echo >> {folder}/calls; cat {folder}/members; [ $(wc -l < {folder}/calls) -le {answers} ] || exit {code} ;;
-*raft) cat {folder}/peers ;;
-*autopilot) echo "$*" > {folder}/autopilot ;;
-force-leave*) echo "$2" >> {folder}/dismissed ;;
-esac""",
-    )
+
+SERVERS = [member(f"consul-{ordinal}", "consul") for ordinal in range(3)]
+PEERS = [{"Node": f"consul-{ordinal}", "Leader": ordinal == 1, "Voter": True} for ordinal in range(3)]
+
+
+def check(folder: Path, others=(), peers=PEERS, serves: str = "", subject: str = f"OU={UNIT}", **changes: str):
+    """Return the exit code and the output. `serves` is shell code that runs before an agent names its `subject`."""
+    (folder / "members").write_text(json.dumps([*SERVERS, *others]))
+    answers = {
+        "*/agent/members": f"cat {folder}/members",
+        "*/raft/configuration": f"echo '{json.dumps({'Servers': peers})}'",
+        "*": f'echo "$*" >>{folder}/asked; {serves}\necho "*  subject: {subject}" >&2; echo "*  issuer: OU={UNIT}" >&2',
+    }
+    fake_curl(folder, answers)
+    write_program(folder, "consul", "")
     fake_clock(folder)
     environment = {
-        "PATH": f"{folder}:/usr/bin:/bin",
-        "CLIENTS": "1",
         "SERVERS": "consul-0 consul-1 consul-2",
-        "TIMEOUT": "3",
-        "RELOAD_TIMEOUT": "8",
+        "CLIENTS": "0",
         "OUTSIDE_AGENTS": "vm-1 vm-2",
-        "HTTPS_PORT": "8501",
-        "CONSUL_HTTP_ADDR": "https://servers",
-        "CONSUL_CACERT": "/tls/ca.pem",
+        "SERVER_SERVICE": "consul.here.svc",
+        "CLIENT_SERVICE": "consul-client.here.svc",
+        "SERVER_PORTS": "8501 8503 8300",
+        "CLIENT_PORTS": "8501 8503",
+        "CERTIFICATE_UNIT": UNIT,
+        "TIMEOUT": "1",
+        "RELOAD_TIMEOUT": "1",
     }
-    for role, service, ports in (("SERVER", "consul", "8501 8503 8300"), ("CLIENT", "consul-client", "8501 8503")):
-        environment[f"{role}_VALIDITY"] = VALIDITY[role]
-        environment |= {f"{role}_SERVICE": f"{service}.here.svc", f"{role}_PORTS": ports}
-    if unit:
-        del environment["SERVER_VALIDITY"], environment["CLIENT_VALIDITY"]
-        environment["CERTIFICATE_UNIT"] = unit
-    result = subprocess.run(
-        ["sh", "-c", SCRIPT], env=environment | changes, capture_output=True, text=True, check=False
-    )
-    assert result.stderr == ""
-    return result.returncode, result.stdout
-
-
-def test_a_cluster_that_matches_the_declaration_is_healthy(tmp_path: Path) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS)
-    assert code == 0
-    assert "healthy" in said
-    set_config = "operator autopilot set-config -min-quorum=3 -server-stabilization-time=10s\n"
-    assert (tmp_path / "autopilot").read_text() == set_config
-
-
-def test_only_a_client_that_is_removed_and_has_stopped_is_made_to_leave(tmp_path: Path) -> None:
-    removed = "".join(f"consul-client-{n}  10.0.1.{n}:8301  alive  client  1.22.6\n" for n in (1, 2))
-    # Neither the declared client nor the first removed one answers at its address.
-    curl = "case $at in ::10.0.0.4: | ::10.0.1.1:) exit 7 ;; ::* | {*) exit ;; esac"
-    check(tmp_path, MEMBERS + removed, PEERS, curl=curl)
-    assert (tmp_path / "dismissed").read_text() == "consul-client-1\n"
-    assert re.findall("{.*", (tmp_path / "asked").read_text()) == ['{"Node":"consul-client-1"}']
+    return run_in_image(folder, ["sh", "-c", SCRIPT], environment | changes)
 
 
 @pytest.mark.parametrize(
-    ("members", "peers", "complaint"),
+    ("peers", "complaint"),
     [
-        (MEMBERS.replace("alive   client", "failed  client"), PEERS, "client:consul-client-0 is not alive"),
-        (MEMBERS.replace("left ", "alive"), PEERS, "client:gone is not expected"),
-        (MEMBERS, PEERS.replace("leader  ", "follower"), "Raft has no leader"),
-        (
-            MEMBERS,
-            PEERS.replace("follower  true   3             20            0", "follower  false  3  20  0", 1),
-            "vote",
-        ),
-        (MEMBERS, PEERS + PEERS.splitlines()[1].replace("consul-0", "consul-9"), "Raft's peers are not"),
-        (MEMBERS, PEERS.rpartition("consul-2")[0], "server:consul-2 is not a voter"),
-        ("", PEERS, "server:consul-0 is not alive"),
+        ([peer | {"Leader": False} for peer in PEERS], "Raft has no leader"),
+        ([PEERS[0] | {"Voter": False}, *PEERS[1:]], "server:consul-0 is not a voter"),
+        ([*PEERS, PEERS[0] | {"Node": "consul-9"}], "not the declared servers: consul-0 consul-1 consul-2 consul-9"),
     ],
 )
-def test_each_difference_is_named(tmp_path: Path, members: str, peers: str, complaint: str) -> None:
-    code, said = check(tmp_path, members, peers)
-    assert code == 1
-    assert complaint in said
-
-
-def test_every_agent_must_serve_its_current_certificate_at_every_port(tmp_path: Path) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS)
-    assert code == 0, said
-    servers = {f"https://consul-{n}.consul.here.svc:{port}/" for n in range(3) for port in (8501, 8503, 8300)}
-    clients = {f"https://consul-client-0.consul-client.here.svc:{port}/" for port in (8501, 8503)}
-    assert set((tmp_path / "asked").read_text().split()) == servers | clients
-
-
-def test_clients_that_nobody_names_are_not_confirmed(tmp_path: Path) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS, code=1, answers=1)
-    assert code == 1
-    assert "Not every agent serves its current certificate" in said
+def test_each_difference_in_raft_is_named(tmp_path: Path, peers: list[dict], complaint: str) -> None:
+    code, said = check(tmp_path, peers=peers)
+    assert (code, complaint in said) == (1, True)
 
 
 def test_each_of_many_clients_is_checked(tmp_path: Path) -> None:
-    client = MEMBERS.splitlines()[4]
-    servers, clients = MEMBERS.partition(client)[0], (client.replace("client-0", f"client-{n}") for n in range(5000))
     # No port, because a call for each client would take a minute.
     many = {"CLIENTS": "5000", "CLIENT_PORTS": ""}
-    assert check(tmp_path, servers + "\n".join(clients), PEERS, **many) == (0, "The cluster is healthy\n")
-    code, said = check(tmp_path, MEMBERS, PEERS, **many)
-    assert code == 1
-    assert said.splitlines()[-1] == "client:consul-client-999 is not alive"
-    assert len(said.splitlines()) == 21
+    assert check(tmp_path, [member(f"consul-client-{ordinal}") for ordinal in range(5000)], **many) == HEALTHY
+    code, said = check(tmp_path, **many)
+    assert (code, len(said.splitlines()), said.splitlines()[-1]) == (1, 21, "client:consul-client-999 is not alive")
 
 
-def test_a_client_that_is_no_longer_declared_is_checked(tmp_path: Path) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS, CLIENTS="0")
-    assert code == 0, said
-    assert "https://consul-client-0.consul-client.here.svc:8503/" in (tmp_path / "asked").read_text()
-
-
-def test_a_daemon_set_may_have_any_number_of_clients(tmp_path: Path) -> None:
-    more = MEMBERS + MEMBERS.splitlines()[4].replace("client-0", "client-x") + "\n"
-    code, said = check(tmp_path, more, PEERS)
-    assert code == 0, said
-    assert "https://consul-client-x.consul-client.here.svc:8503/" in (tmp_path / "asked").read_text()
+def test_the_clients_of_a_daemon_set_are_checked_at_their_address(tmp_path: Path) -> None:
+    assert check(tmp_path, [member("consul-client-12345", address="fd00::1")]) == HEALTHY
+    asked = "--connect-to ::[fd00::1]: --output /dev/null https://consul-client-12345.consul-client.here.svc:8503/"
+    assert asked in (tmp_path / "asked").read_text()
 
 
 def test_agents_outside_kubernetes_may_be_alive_or_away(tmp_path: Path) -> None:
-    outside = "vm-1             10.9.0.1:8301  alive   client  1.22.6  2         dc1  default    <default>\n"
-    code, said = check(tmp_path, MEMBERS + outside, PEERS)
-    assert code == 0, said
+    assert check(tmp_path, [member("vm-1")]) == HEALTHY
     assert "vm-1" not in (tmp_path / "asked").read_text()
-    code, said = check(tmp_path, MEMBERS + outside.replace("client", "server"), PEERS)
+    code, said = check(tmp_path, [member("vm-1", "consul")])
     assert (code, "server:vm-1 is not expected" in said) == (1, True)
-
-
-@pytest.mark.parametrize(
-    ("curl", "complaint"),
-    [
-        (f"case $at in *-1.*:8300*) echo '*  {OTHER}' >&2; exit ;; esac", f"another certificate, {OTHER}"),
-        ("case $at in *-1.*:8300*) echo 'curl: (28) timed out' >&2; exit 28 ;; esac", "curl: (28) timed out"),
-    ],
-    ids=["another certificate", "no certificate"],
-)
-def test_an_agent_that_does_not_serve_its_current_certificate_is_named(
-    tmp_path: Path, curl: str, complaint: str
-) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS, curl=curl)
-    assert code == 1
-    assert said == (
-        f"Not every agent serves its current certificate after 8 s:\nconsul-1.consul.here.svc:8300: {complaint}\n"
-    )
-
-
-def serves(subject: str) -> str:
-    """Return a script for `check`: each agent serves a certificate with this subject."""
-    return f"""echo "*  subject: {subject}" >&2; echo "*  issuer: OU={UNIT}; CN=another" >&2"""
 
 
 @pytest.mark.parametrize("unit", ["trusts CA 1", "trusts CA 2 1", UNIT])
@@ -214,33 +91,23 @@ def serves(subject: str) -> str:
     ids=["curl's form", "OpenSSL's form", "another order"],
 )
 def test_a_certificate_can_be_known_by_its_unit_alone(tmp_path: Path, subject: str, unit: str) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS, curl=serves(subject.format(unit)), unit=unit)
-    assert code == 0, said
+    assert check(tmp_path, subject=subject.format(unit), CERTIFICATE_UNIT=unit) == HEALTHY
 
 
-def test_agents_without_the_unit_of_their_current_certificate_are_named(tmp_path: Path) -> None:
-    others = {
-        "consul-0.consul.here.svc:8501": "trusts CA 1 2",
-        "consul-1.consul.here.svc:8503": "trusts CA 1 2 key 31",
-        "consul-2.consul.here.svc:8300": "trusts CA 2 1 key 3",
-    }
-    cases = [f"*{at}*) {serves(f'OU={other}; CN=a')} ;;" for at, other in others.items()]
-    cases += ["*client*:8503*) echo 'curl: (28) timed out' >&2; exit 28 ;;", f"*) {serves(f'OU={UNIT}; CN=a')} ;;"]
-    code, said = check(tmp_path, MEMBERS, PEERS, curl=f"case $at in {' '.join(cases)} esac", unit=UNIT)
-    assert code == 1
-    assert said.splitlines()[1:] == [
-        *(f"{at}: another certificate, {other}" for at, other in others.items()),
-        "consul-client-0.consul-client.here.svc:8503: curl: (28) timed out",
-    ]
+@pytest.mark.parametrize("other", ["trusts CA 1 2", "trusts CA 1 2 key 31", "trusts CA 2 1 key 3"])
+def test_at_most_five_ports_with_another_certificate_are_named(tmp_path: Path, other: str) -> None:
+    code, said = check(tmp_path, subject=f"OU={other}; CN=a")
+    assert (code, said.count(f": another certificate, {other}\n")) == (1, 5)
 
 
-def test_at_most_five_addresses_are_named(tmp_path: Path) -> None:
-    code, said = check(tmp_path, MEMBERS, PEERS, curl=f"echo '*  {OTHER}' >&2; exit")
-    assert code == 1
-    assert said.count(".svc:") == 5
+def test_a_port_that_does_not_answer_is_named(tmp_path: Path) -> None:
+    _, said = check(tmp_path, serves="case $url in *-1.*:8300/) echo 'curl: (28) timed out' >&2; exit 28 ;; esac")
+    assert said.splitlines()[1:] == ["consul-1.consul.here.svc:8300: curl: (28) timed out"]
 
 
-def test_an_unreachable_api_is_named(tmp_path: Path) -> None:
-    code, said = check(tmp_path, "Error retrieving members: connection refused", PEERS, code=1)
-    assert code == 1
-    assert "connection refused" in said
+def test_expired_certificates_get_time_to_be_reloaded(tmp_path: Path) -> None:
+    check(tmp_path)
+    write_program(tmp_path, "consul", "echo 'x509: certificate has expired'; exit 1")
+    environment = {"SERVERS": "consul-0", "TIMEOUT": "5", "RELOAD_TIMEOUT": "30"}
+    code, said = run_in_image(tmp_path, ["sh", "-c", SCRIPT], environment)
+    assert (code, int(said.partition(" after ")[2].split()[0]) >= 33) == (1, True)

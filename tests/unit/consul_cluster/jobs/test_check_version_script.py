@@ -1,37 +1,24 @@
 """The part of the pre-flight check that compares versions of Consul, with a fake `consul`."""
 
-import subprocess
+import json
 from pathlib import Path
 
 import pytest
 
-from consul_cluster import agents, jobs
 from consul_cluster.image_references import oldest_source, tag_version
-from consul_cluster.kubernetes.scripts import read_script
-from tests.support.autopilot import AUTOPILOT_HEADER, autopilot_server
+from consul_cluster.jobs import SCRIPTS
+from tests.support.image import functions_of, run_in_image
 from tests.support.scripts import write_program
 
-SCRIPT = read_script(agents.SCRIPTS / "servers.sh", jobs.SCRIPTS / "check_version.sh")
+SCRIPT = functions_of(SCRIPTS / "preflight.sh") + 'check_version "$0"'
 
 
 def check(folder: Path, declared: str, running: str) -> tuple[int, str]:
     """Return the exit code and the output for the version of the image, and those of the servers."""
-    servers = (autopilot_server(ordinal, "voter", version=each) for ordinal, each in enumerate(running.split()))
-    (folder / "state").write_text(AUTOPILOT_HEADER + "".join(servers))
-    write_program(
-        folder, "consul", f"[ $1 = version ] && printf 'Consul v{declared}\\nRevision 1\\n' || cat {folder}/state"
-    )
+    write_program(folder, "consul", f"echo '{json.dumps({'Version': declared})}'")
+    servers = json.dumps([{"version": each} for each in running.split(" ")])
     oldest = ".".join(map(str, oldest_source(tag_version(f"consul:{declared}"))))
-    result = subprocess.run(
-        ["sh", "-uc", f"{SCRIPT}\ncheck_version"],
-        env={"PATH": f"{folder}:/usr/bin:/bin", "OLDEST_SOURCE": oldest},
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=10,
-    )
-    assert result.stderr == ""
-    return result.returncode, result.stdout
+    return run_in_image(folder, ["sh", "-c", SCRIPT, servers], {"OLDEST_SOURCE": oldest})
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,6 @@
 """The scripts that check and change the gossip keys, with fake members, and a clock that takes no time."""
 
 import json
-import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
@@ -11,16 +10,14 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_script
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.keys import gossip_key
 from tests.support import fake_keyring
+from tests.support.image import functions_of, image_path, run_in_image
 from tests.support.scripts import fake_clock, write_program
 
-# Print as many agents as are declared, and the agents outside Kubernetes that are away.
-AGENTS = "agents() { seq $DECLARED; }\naway() { printf %s $AWAY; }\n"
-ROTATE = AGENTS + read_script(SCRIPTS / "gossip.sh", SCRIPTS / "rotate_gossip.sh")
-CHECK = read_script(SCRIPTS / "gossip.sh", SCRIPTS / "check_gossip.sh")
+ROTATE = functions_of(SCRIPTS / "check_health.sh") + 'agents() { echo "$AGENTS"; }\n'
+CHECK = functions_of(SCRIPTS / "preflight.sh")
 
 KEYS = [gossip_key(str(number)) for number in range(5)]
 ONE, TWO, THREE = KEYS[1:4]
@@ -28,7 +25,7 @@ ONE, TWO, THREE = KEYS[1:4]
 # As in the health check: until nothing is missing.
 UNTIL_ROTATED = """
 left=20
-while found=$(rotate); [ -n "$found" ]; do
+while found=$(rotate_keys 2>&1); [ -n "$found" ]; do
     echo "$found"
     left=$((left - 1))
     [ $left != 0 ] || exit 1
@@ -57,39 +54,34 @@ def run(
     curl = folder / "curl"
     curl.write_text(f"#!{sys.executable} -S\n{Path(fake_keyring.__file__).read_text()}")
     curl.chmod(0o755)
-    for program in ("curl", "sed", "tr", "cut", "sha256sum", "cat", "date"):
+    for program in ("curl", "jq", "cut", "sha256sum", "cat", "grep"):
         log_arguments(folder, program)
     environment = {
-        "PATH": f"{folder}/logged:{folder}:/usr/bin:/bin",
+        "PATH": f"{folder}/logged:{image_path(folder)}",
         "KEYRING": str(folder / "wanted"),
         "GOSSIP_FINGERPRINTS": fingerprints or " ".join(map(fingerprint, wanted)),
-        "DECLARED": str(count),
-        "OUTSIDE_AGENTS": away,
-        "AWAY": away,
+        "AGENTS": json.dumps(
+            [{"kind": "declared"}] * count + [{"kind": "outside", "name": name} for name in away.split()]
+        ),
         "ALLOW_DEGRADED": str(allowed).lower(),
-        "CONSUL_CACERT": "ca.pem",
-        "CONSUL_HTTP_ADDR": "https://consul.here.svc:8501",
         "CONSUL_HTTP_TOKEN_FILE": str(folder / "token"),
         "TIMEOUT": "5",
     }
-    result = subprocess.run(
-        ["sh", "-uc", script], env=environment, capture_output=True, text=True, check=False, timeout=60
-    )
-    assert result.stderr == ""
+    code, said = run_in_image(folder, ["sh", "-c", script], environment)
     arguments = (folder / "arguments").read_text()
     for secret in (*KEYS, "the token"):
         assert secret not in arguments
-        assert secret not in result.stdout
+        assert secret not in said
     if "/v1/operator/keyring" in arguments:
-        assert (folder / "header").read_text() == "X-Consul-Token: the token"
-    return result.returncode, result.stdout
+        assert (folder / "header").read_text() == "X-Consul-Token: the token\n"
+    return code, said
 
 
 def log_arguments(folder: Path, program: str) -> None:
     logged = folder / "logged"
     logged.mkdir(exist_ok=True)
     # The next program of this name on the PATH.
-    write_program(logged, program, f'echo "$*" >> {folder}/arguments\nPATH={folder}:/usr/bin:/bin exec {program} "$@"')
+    write_program(logged, program, f'echo "$*" >> {folder}/arguments\nPATH={image_path(folder)} exec {program} "$@"')
 
 
 def members(folder: Path, *keyrings: Sequence[str], misses: Sequence[int | None] = ()) -> None:
@@ -156,7 +148,7 @@ def test_a_member_that_does_not_answer_is_reported(tmp_path: Path) -> None:
 @pytest.mark.parametrize("wanted", [[ONE, TWO], [TWO, ONE], [ONE], [ONE, THREE]])
 def test_members_that_have_the_new_primary_key_are_ready(tmp_path: Path, wanted: list[str]) -> None:
     members(tmp_path, [ONE, TWO], [ONE, TWO])
-    assert run(tmp_path, f"{CHECK}check_gossip", wanted) == (0, "")
+    assert run(tmp_path, f"{CHECK}check_keys", wanted) == (0, "")
     assert changes(tmp_path) == []
 
 
@@ -172,7 +164,7 @@ def test_members_that_could_not_read_all_messages_are_not_ready(
     tmp_path: Path, keyrings: list[list[str]], wanted: list[str], reason: str
 ) -> None:
     members(tmp_path, *keyrings)
-    code, said = run(tmp_path, f"{CHECK}check_gossip", wanted)
+    code, said = run(tmp_path, f"{CHECK}check_keys", wanted)
     assert code == 1
     assert reason in said
     assert "Their keys have not changed" in said
@@ -184,7 +176,7 @@ def test_members_that_do_not_answer_are_not_ready_unless_the_cluster_may_be_degr
 ) -> None:
     members(tmp_path, [ONE], [ONE])
     (tmp_path / "silent").touch()
-    assert run(tmp_path, f"{CHECK}check_gossip", [ONE], allowed=allowed)[0] == code
+    assert run(tmp_path, f"{CHECK}check_keys", [ONE], allowed=allowed)[0] == code
 
 
 def test_a_member_that_is_missing_is_not_confirmed(tmp_path: Path) -> None:

@@ -6,9 +6,16 @@ import pytest
 
 from consul_cluster.settings import MOST_SERVERS
 from tests.support import fake_preflight
-from tests.support.autopilot import autopilot_server, raft_id
+from tests.support.autopilot import autopilot_server, fake_curl, raft_id
 from tests.support.fake_preflight import REFUSED_BY_AGENT, REFUSED_BY_DNS, SCRIPT, preflight, run, without_answer
 from tests.support.scripts import write_program
+
+
+def without_leader(folder: Path, quorum: int, others: str) -> None:
+    """Let only consul-0 answer, which knows three servers. `others` is what `consul` says about the other ones."""
+    answers = {"*consul-0*/peers": "echo [1, 2, 3]", "*stale": f"""echo '{{"MinQuorum": {quorum}}}'"""}
+    fake_curl(folder, answers | {"*/state": "echo No leader; exit 22", "*": "exit 7"})
+    write_program(folder, "consul", f"echo '{others}' >&2; exit 1")
 
 
 def test_a_cluster_that_starts_over_is_not_checked(tmp_path: Path) -> None:
@@ -17,13 +24,11 @@ def test_a_cluster_that_starts_over_is_not_checked(tmp_path: Path) -> None:
     assert "starts over" in said
 
 
-@pytest.mark.parametrize("check", ["check_gossip", "check_version"])
+@pytest.mark.parametrize("check", ["check_keys", "check_version"])
 def test_agents_that_are_not_ready_for_the_declaration_are_not_updated(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, check: str
 ) -> None:
-    monkeypatch.setattr(
-        fake_preflight, "SCRIPT", SCRIPT.replace(f"{check}() {{ :; }}", f"{check}() {{ echo no; return 1; }}")
-    )
+    monkeypatch.setattr(fake_preflight, "SCRIPT", SCRIPT.replace(f"{check}() {{ :; }}", f"{check}() {{ fail no; }}"))
     code, said, calls = preflight(tmp_path)
     assert (code, calls) == (1, [])
     assert said.splitlines()[-1] == "no"
@@ -31,8 +36,8 @@ def test_agents_that_are_not_ready_for_the_declaration_are_not_updated(
 
 @pytest.mark.parametrize(("keys_stay", "code"), [("true", 0), ("false", 1)])
 def test_a_crashing_member_blocks_its_repair_only_if_the_gossip_keys_change(tmp_path, monkeypatch, keys_stay, code):
-    script = SCRIPT.replace("check_gossip() { :; }", "check_gossip() { false; }")
-    monkeypatch.setattr(fake_preflight, "SCRIPT", script.replace("_keys() { :; }", f"_keys() {{ {keys_stay}; }}"))
+    script = SCRIPT.replace("check_keys() { :; }", "check_keys() { exit 1; }")
+    monkeypatch.setattr(fake_preflight, "SCRIPT", script.replace("d_keys() { :; }", f"d_keys() {{ {keys_stay}; }}"))
     assert preflight(tmp_path, dead=[2], crashing=[2])[0] == code
 
 
@@ -170,15 +175,12 @@ def test_an_allowed_update_waits_for_the_first_answer(tmp_path: Path, silent: in
 def test_no_server_leaves_a_minority_behind_even_if_allowed(tmp_path: Path) -> None:
     code, said, calls = preflight(tmp_path, before=5, after=3, dead=[0, 1], leader=2, allowed=True)
     assert (code, calls) == (1, [])
-    assert "consul-4 cannot leave: of the 4 voters that would remain, only 2 are healthy" in said
+    assert "consul-4 cannot leave after 90 s:\nOf the 4 voters that would remain, only 2 are healthy" in said
 
 
 @pytest.mark.parametrize(("after", "code"), [(3, 0), (5, 0), (1, 1)])
 def test_without_a_leader_an_allowed_update_removes_no_server(tmp_path: Path, after: int, code: int) -> None:
-    peers = """echo '["10.96.0.1:8300","10.96.0.2:8300","10.96.0.3:8300"]'"""
-    write_program(tmp_path, "curl", f'case "$*" in *consul-0*) {peers} ;; *) exit 6 ;; esac')
-    answers = '*get-config*) echo "MinQuorum = 3"; exit ;; *consul-0*) echo "No leader" ;; *) echo ": no such host" ;;'
-    write_program(tmp_path, "consul", f'case "$* $CONSUL_HTTP_ADDR" in {answers} esac >&2; exit 1')
+    without_leader(tmp_path, 3, ": no such host")
     assert run(tmp_path, after)[0] == 1
     assert run(tmp_path, after, allowed=True)[0] == code
 
@@ -237,11 +239,7 @@ def test_servers_that_do_not_answer_may_be_updated_if_allowed(tmp_path: Path) ->
 
 def test_without_a_leader_the_number_of_servers_does_not_shrink(tmp_path: Path) -> None:
     # Autopilot has removed two of five servers from Raft, and then two of the rest crash.
-    write_program(tmp_path, "curl", """case "$*" in *consul-0*) echo '["1","2","3"]' ;; *) exit 7 ;; esac""")
-    answers = (
-        f'*get-config*) echo "MinQuorum = 5"; exit ;; *consul-0*) echo "No leader" ;; *) echo "{REFUSED_BY_AGENT}" ;;'
-    )
-    write_program(tmp_path, "consul", f'case "$* $CONSUL_HTTP_ADDR" in {answers} esac >&2; exit 1')
+    without_leader(tmp_path, 5, REFUSED_BY_AGENT)
     code, said, _ = run(tmp_path, 3, allowed=True)
     assert code == 1
     assert "Before, it was 5" in said
@@ -249,8 +247,7 @@ def test_without_a_leader_the_number_of_servers_does_not_shrink(tmp_path: Path) 
 
 def test_servers_that_restarted_without_a_leader_may_be_updated_if_allowed(tmp_path: Path) -> None:
     # Raft has applied nothing since the restart, so the server does not know autopilot's configuration.
-    write_program(tmp_path, "curl", """echo '["1","2","3"]'""")
-    write_program(tmp_path, "consul", "echo 'autopilot config not initialized yet' >&2; exit 1")
+    fake_curl(tmp_path, {"*/status/peers": "echo [1, 2, 3]", "*": "echo not initialized yet; exit 22"})
     assert run(tmp_path, MOST_SERVERS, allowed=True)[0] == 0
 
 

@@ -1,50 +1,81 @@
-"""Scripts in pods: no object contains their comments or blank lines."""
+"""The programs in pods: what a pod gets of them, and what all have in common."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 
 import pytest
+from hypothesis import given
+from hypothesis import strategies as st
 
-from consul_cluster.kubernetes.scripts import read_script
+from consul_cluster.kubernetes.scripts import LIBRARY, in_sequence, read_program, with_library, without_comments
 from tests.support.graph import PEERS, SNAPSHOTS, declare, development
 from tests.support.stack import PROJECT_DIR
+from tools import toolchain
 
-SCRIPTS = sorted((PROJECT_DIR / "components" / "consul_cluster").glob("*/scripts/*.sh"))
+PROGRAMS = sorted((PROJECT_DIR / "components" / "consul_cluster").glob("*/scripts/*.sh"))
+each_program = pytest.mark.parametrize("program", PROGRAMS, ids=lambda path: path.name)
 
-
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
-def test_editing_a_comment_changes_nothing(tmp_path: Path, script: Path) -> None:
-    edited = tmp_path / script.name
-    edited.write_text("".join(f"{line}\n\n    # A new comment.\n" for line in script.read_text().splitlines()))
-    assert read_script(edited) == read_script(script)
+# The library's first lines name these.
+COMMON = {"CONSUL_HTTP_ADDR", "CONSUL_CACERT", "CONSUL_HTTP_TOKEN_FILE", "PATH"}
 
 
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
-def test_editing_code_changes_something(tmp_path: Path, script: Path) -> None:
-    edited = tmp_path / script.name
-    edited.write_text(f"{script.read_text()}true\n")
-    assert read_script(edited) != read_script(script)
+def defined(code: str) -> list[str]:
+    return re.findall(r"^(\w+)(?:\(\)|=')", code, re.MULTILINE)
 
 
-@pytest.mark.parametrize("script", SCRIPTS, ids=lambda path: path.name)
-def test_a_stripped_script_is_valid_and_has_no_comment(script: Path) -> None:
-    text = read_script(script)
-    # A here-document or a string over several lines could have a line that starts with `#`.
+def test_shellcheck_accepts_them() -> None:
+    command = [toolchain.binary("shellcheck"), "--check-sourced", "--format=gcc", *PROGRAMS]
+    assert subprocess.run(command, cwd=PROJECT_DIR, capture_output=True, text=True, check=False).stdout == ""
+
+
+@given(st.lists(st.sampled_from(["", " ", "# a", "\t# b", "c # d", " e", "${f#g}"])))
+def test_only_comment_lines_and_blank_lines_are_left_out(lines: list[str]) -> None:
+    assert without_comments("\n".join(lines)).splitlines() == [
+        each for each in lines if each in ("c # d", " e", "${f#g}")
+    ]
+
+
+def test_code_gets_what_it_uses_of_the_library() -> None:
+    assert defined(with_library("# retry\necho --retry a/call")) == []
+    assert defined(with_library("ask a $KEYRING_PATH")) == ["pick", "request", "call", "ask", "KEYRING_PATH"]
+    assert defined(with_library(" ".join(defined(LIBRARY.read_text())))) == defined(LIBRARY.read_text())
+
+
+def test_programs_in_a_sequence_share_nothing_and_end_at_a_failure(tmp_path: Path) -> None:
+    texts = ["own=1; exit", 'echo "${own-unset}"; exit 3', "echo late"]
+    for number, text in enumerate(texts):
+        (tmp_path / str(number)).write_text(text)
+    result = subprocess.run(in_sequence(*sorted(tmp_path.iterdir())), capture_output=True, text=True, check=False)
+    assert (result.returncode, result.stdout) == (3, "unset\n")
+
+
+@each_program
+def test_a_program_is_whole(program: Path) -> None:
+    text = read_program(program)
+    assert text.splitlines()[-1] in ("main", 'main "$@"')
+    assert {*defined(program.read_text())} & {*defined(LIBRARY.read_text())} == set()
+    # A here-document could have a line that starts with `#`.
     assert "<<" not in text
     # https://kubernetes.io/docs/reference/kubernetes-api/workload-resources/pod-v1/#entrypoint replaces it with `$`.
     assert "$$" not in text
-    assert subprocess.run(["sh", "-n"], input=text, text=True, check=False).returncode == 0
 
 
-def test_every_pod_has_its_script_without_comments() -> None:
+@each_program
+def test_its_inputs_stand_at_its_top(program: Path) -> None:
+    top, _, code = program.read_text().partition("\nset -u\n")
+    read = {*re.findall(r"(?:\$\{?|\benv\.)([A-Z][A-Z_]+)", without_comments(code))}
+    constants = {*re.findall(r"^([A-Z_]+)=", code + LIBRARY.read_text(), re.MULTILINE)}
+    assert read - constants - COMMON - {"ARGS"} - {*re.findall(r"\w+", top)} == set()
+
+
+def test_every_pod_has_its_program_without_comments() -> None:
     logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
     inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns")).inputs
     texts = "".join(text for resource in inputs.values() for text in strings(resource))
-    texts += "".join(strings(declare(development(cluster_dns="coredns-custom")).inputs["Job consul-dns"]))
-    data = inputs["ConfigMap consul-registration"]["data"]
-    texts += "".join(strings([json.loads(data["patch"]), json.loads(data["mesh-patch"])]))
-    assert [script.name for script in SCRIPTS if read_script(script) not in texts] == []
+    texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
+    assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []
 
 
 def strings(value: object) -> list[str]:

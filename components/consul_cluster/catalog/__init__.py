@@ -1,0 +1,1 @@
+"""How the pods of other projects get into the catalog: the sidecar, and the admission policies that add it."""

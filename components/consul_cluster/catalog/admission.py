@@ -1,0 +1,164 @@
+"""The specs of the admission policies that add the sidecar to pods, and check their annotations. Pure.
+
+https://kubernetes.io/docs/reference/access-authn-authz/mutating-admission-policy/
+"""
+
+import json
+from collections.abc import Iterable, Sequence
+from typing import Any, cast
+
+from pydantic.alias_generators import to_camel
+
+from consul_cluster.catalog.annotation_rules import (
+    CHANGES_PODS,
+    PORT,
+    VARIABLES,
+    Validation,
+    is_in,
+    joins_mesh,
+)
+from consul_cluster.catalog.sidecar import DRAIN_SECONDS, Sidecar
+
+
+def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:
+    return {"apiGroups": [group], "apiVersions": ["v1"], "resources": [*resources], "operations": [*operations]}
+
+
+_PODS = _rule("", ["pods"], "CREATE")
+_WORKLOADS = [
+    _rule("apps", ["deployments", "statefulsets", "daemonsets"], "CREATE", "UPDATE"),
+    _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
+]
+
+_JOINS_MESH = joins_mesh("object.metadata.?annotations.orValue({})")
+
+
+def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
+    """Return the spec of the policy that adds the sidecar after a pod's init containers, unless it joins the mesh."""
+    annotated = f"object.metadata.?annotations[?'{PORT}'].hasValue()"
+    wanted = f"{annotated} && !({_JOINS_MESH} && {is_in(mesh_namespaces)})"
+    return _mutating_spec(namespaces, wanted, sidecar, "size(object.spec.?initContainers.orValue([]))")
+
+
+def mesh_spec(namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str]) -> dict[str, Any]:
+    """Return the spec of the policy that adds the mesh's sidecars before a pod's init containers, which may use them.
+
+    A pod gets the `annotations` unless it has one of them.
+    """
+    labelled = f"{_create('metadata', 'labels', '{}')} + {_set('labels', sidecar.labels)}"
+    own = f"{json.dumps([*annotations])}.exists(key, key in object.metadata.annotations)"
+    annotated = [f"{own} ? [] : {_set('annotations', annotations)}"] if annotations else []
+    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated)
+
+
+def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, first: str, *more: str) -> dict[str, Any]:
+    """Return the spec of a policy that adds containers from the index `first` on.
+
+    It parses no value, because it runs before the checks.
+    """
+    names = [container["name"] for container in sidecar.init_containers]
+    conditions = {
+        "annotated": wanted,
+        "without-sidecar": f"!object.spec.?initContainers.orValue([]).exists(each, each.name in {names})",
+    }
+    paths = [f"'/spec/initContainers/' + string({first} + {index})" for index in range(len(names))]
+    containers = (
+        _add(path, _literal(each)) for path, each in zip(paths, manifest(sidecar.init_containers), strict=True)
+    )
+    volumes = (_add("'/spec/volumes/-'", _literal(each)) for each in manifest(sidecar.volumes))
+    removals = (f"JSONPatch{{op: 'remove', path: {path} + '/resources'}}" for path in paths)
+    patches = [
+        f"{_create('spec', 'initContainers', '[]')} + {_list(containers)}",
+        f"{_create('spec', 'volumes', '[]')} + {_list(volumes)}",
+        _delay_stop(manifest(sidecar.lifecycle)),
+        # If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
+        f"has(object.spec.resources) ? {_list(removals)} : []",
+        *more,
+    ]
+    return {
+        **_matching(namespaces, [_PODS], conditions),
+        "reinvocationPolicy": "Never",
+        # One mutation, so that a pod gets all or nothing. An ApplyConfiguration may not contain a container's command.
+        "mutations": [
+            {"patchType": "JSONPatch", "jsonPatch": {"expression": " + ".join(f"({patch})" for patch in patches)}}
+        ],
+    }
+
+
+def validating_spec(namespaces: Sequence[str], validations: Iterable[Validation]) -> dict[str, Any]:
+    """Return the spec of a policy that checks pods and the pod templates of workloads."""
+    return {
+        **_matching(namespaces, [_PODS, *_WORKLOADS], {"changes-pods": CHANGES_PODS}),
+        "variables": _named(VARIABLES),
+        "validations": [*validations],
+    }
+
+
+def pod_additions(sidecar: Sidecar) -> dict[str, list[Any]]:
+    """Return the sidecar as fields of a pod's spec, in the form of Kubernetes' API."""
+    return {"initContainers": manifest(sidecar.init_containers), "volumes": manifest(sidecar.volumes)}
+
+
+def workload_patch(sidecar: Sidecar) -> str:
+    """Return the sidecar as the patch of a workload, in JSON."""
+    metadata = {"metadata": {"labels": sidecar.labels}} if sidecar.labels else {}
+    return json.dumps({"spec": {"template": {**metadata, "spec": pod_additions(sidecar)}}})
+
+
+def manifest(value: Any) -> Any:
+    """Return the arguments of Pulumi's Python SDK with the keys of Kubernetes' API."""
+    if isinstance(value, dict):
+        return {to_camel(key.rstrip("_")): manifest(item) for key, item in cast("dict[str, Any]", value).items()}
+    return [manifest(item) for item in cast("list[Any]", value)] if isinstance(value, list) else value
+
+
+def _matching(namespaces: Sequence[str], rules: Sequence[Any], conditions: dict[str, str]) -> dict[str, Any]:
+    selector = {"key": "kubernetes.io/metadata.name", "operator": "In", "values": [*namespaces]}
+    return {
+        "matchConstraints": {"namespaceSelector": {"matchExpressions": [selector]}, "resourceRules": [*rules]},
+        "matchConditions": _named(conditions),
+        # A policy that is broken keeps no pod from starting: docs/adr/0038-a-policy-adds-the-sidecar.md.
+        "failurePolicy": "Ignore",
+    }
+
+
+def _named(expressions: dict[str, str]) -> list[dict[str, str]]:
+    return [{"name": name, "expression": expression} for name, expression in expressions.items()]
+
+
+def _create(parent: str, field: str, empty: str) -> str:
+    """Return the expression for the patches that create a list or a map of the pod, if it is missing."""
+    return f"(has(object.{parent}.{field}) ? [] : [{_add(_literal(f'/{parent}/{field}'), empty)}])"
+
+
+def _set(field: str, values: dict[str, str]) -> str:
+    """Return the expression for the patches that set labels or annotations."""
+    paths = {f"/metadata/{field}/{key.replace('/', '~1')}": value for key, value in values.items()}
+    return _list(_add(_literal(path), _literal(value)) for path, value in paths.items())
+
+
+def _list(items: Iterable[str]) -> str:
+    return f"[{', '.join(items)}]"
+
+
+def _delay_stop(lifecycle: dict[str, Any]) -> str:
+    """Return the expression for the patches that give containers without a preStop hook this one, and time for it."""
+    grace, path = "terminationGracePeriodSeconds", "'/spec/containers/' + string(index) + '/lifecycle'"
+    whole, hook = _add(path, _literal(lifecycle)), _add(f"{path} + '/preStop'", _literal(lifecycle["preStop"]))
+    hooks = f"transformList(index, each, !each.?lifecycle.preStop.hasValue(), has(each.lifecycle) ? {hook} : {whole})"
+    longer = _add(f"'/spec/{grace}'", f"object.spec.{grace} + {DRAIN_SECONDS}")
+    return f"object.spec.{grace} == 0 ? [] : object.spec.containers.{hooks} + [{longer}]"
+
+
+def _add(path: str, value: str) -> str:
+    return f"JSONPatch{{op: 'add', path: {path}, value: {value}}}"
+
+
+def _literal(value: Any) -> str:
+    """Return a JSON value as an expression. Without `dyn`, all values of a map would need the same type."""
+    if isinstance(value, dict):
+        pairs = (f"{_literal(key)}: dyn({_literal(item)})" for key, item in cast("dict[str, Any]", value).items())
+        return f"{{{', '.join(pairs)}}}"
+    if isinstance(value, list):
+        return _list(map(_literal, cast("list[Any]", value)))
+    return json.dumps(value)

@@ -1,0 +1,210 @@
+"""The annotations with which a pod describes its service, and their rules as CEL expressions. Pure.
+
+https://kubernetes.io/docs/reference/using-api/cel/. scripts/annotations.jq reads the values that these rules accept.
+They use only functions of Kubernetes 1.30: an error in them would hide the message that a later version is needed.
+"""
+
+import json
+from collections.abc import Iterator, Sequence
+
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.naming import Naming
+from consul_cluster.settings.kubernetes_syntax import LABEL
+
+PREFIX = f"{PROJECT}/"
+ANNOTATIONS = ("port", "check", "tags", "meta", "mesh")
+PORT = f"{PREFIX}port"
+MESH = f"{PREFIX}mesh"
+
+_NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
+# Control characters and spaces, except tabs, line breaks and the ordinary space.
+_INVISIBLE = r"[^\P{Cc}\t\r\n]|[^\PZ ]"
+
+# A YAML block (`|` or `>`) ends with a line break, which begins no second line.
+_SECOND_LINE = r"\n[ \t]*\S"
+
+# An environment variable has at most 128 KiB, and a character up to 4 bytes.
+_MOST_CHARACTERS = 30000
+
+# Consul allows 64 pairs (validateMetadata in agent/structs/structs.go), and the sidecar adds two.
+_MOST_PAIRS = 62
+
+# The rules apply to a pod, and to the pod template of a workload, so that its author sees the message.
+_POD = "object.spec.?jobTemplate.spec.template.orValue(object.spec.?template.orValue(object))"
+_HAS_PORT = f"'{PORT}' in variables.annotations"
+_REGISTERS = f"{_HAS_PORT} || variables.meshed"
+
+# Each upstream is compared with each other, and Kubernetes limits the cost of an expression.
+_MOST_UPSTREAMS = 50
+
+
+def joins_mesh(annotations: str) -> str:
+    """Return the expression for whether the map of a pod's annotations asks for the mesh."""
+    return f"string({annotations}[?'{MESH}'].orValue('false')).trim().lowerAscii() != 'false'"
+
+
+def is_in(namespaces: Sequence[str]) -> str:
+    """Return the expression for whether the object is in one of the namespaces."""
+    return f"request.namespace in {json.dumps([*namespaces])}"
+
+
+CHANGES_PODS = f"oldObject == null || {_POD} != {_POD.replace('object', 'oldObject')}"
+"""Whether a request creates an object or changes its pod template. Nothing else may be refused, such as scaling."""
+
+VARIABLES = {
+    "pod": _POD,
+    "annotations": "variables.pod.?metadata.annotations.orValue({})",
+    "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
+    "meshed": joins_mesh("variables.annotations"),
+    **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
+}
+
+Validation = dict[str, str]
+
+
+def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validation]:
+    """Yield the validations without which a pod could not register."""
+    for name in ANNOTATIONS:
+        yield _annotation(
+            name,
+            f"size(variables.{name}) <= {_MOST_CHARACTERS} && !variables.{name}.matches({json.dumps(_INVISIBLE)})",
+            f"at most {_MOST_CHARACTERS} characters, and no invisible ones, such as a no-break space",
+        )
+    ports, pairs = _plain_items("port"), _items("meta")
+    single = _matches("variables.port.trim()", _NUMBER)
+    named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')})"
+    same = "[0, 1].exists(side, item.split('=')[side].trim() == other.split('=')[side].trim())"
+    distinct = f"{ports}.all(item, {ports}.exists_one(other, {same}))"
+    yield _annotation(
+        "port",
+        f"!({_HAS_PORT}) || {single} || size({ports}) > 0 && {named} && {distinct}",
+        "a number from 1 to 65535, or different ports with lower-case names, such as http=8080, metrics=9090",
+    )
+    yield _annotation(
+        "check",
+        _matches(
+            "variables.check.trim().lowerAscii()", f"tcp(:{_NUMBER})?|(https?|grpc)?(:{_NUMBER})?(/|/[!-.0-~][!-~]*)?"
+        ),
+        "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health",
+    )
+    yield _annotation(
+        "tags",
+        "!['[', '- '].exists(list, variables.tags.trim().startsWith(list))",
+        "tags between commas, without the brackets or dashes of a YAML list, such as v2, public; or one on each line",
+    )
+    pair = _matches("item", "[a-zA-Z0-9_-]{1,128} *=.*")
+    short = "size(bytes(item.split('=', 2)[1].trim())) <= 512"
+    yield _annotation(
+        "meta",
+        f"size({pairs}) <= {_MOST_PAIRS} && {pairs}.all(item, {pair} && {short} && !item.startsWith('consul-'))",
+        f"at most {_MOST_PAIRS} pairs between commas, such as version=2, team=shop; or one on each line. A key has "
+        "letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
+    )
+    unusable = _matches("variables.account", f"default|{naming.reserved_services}")
+    yield _validation(
+        f"!({_REGISTERS}) || {_matches('variables.account', LABEL)} && !{unusable}",
+        f"'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of "
+        f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT}, "
+        f"{naming.login} or NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
+    )
+    yield from _mesh_errors(naming, mesh_namespaces)
+
+
+def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validation]:
+    """Yield the validations without which a pod could not join the mesh, or would only seem to."""
+    yield _validation(
+        f"!variables.meshed || {is_in(namespaces)}",
+        f"'annotation {MESH} cannot be used in the namespace ' + request.namespace + ': add it to the setting "
+        f"meshNamespaces of the Consul cluster in the namespace {naming.namespace}'",
+    )
+    yield _validation(
+        "!variables.meshed || !variables.pod.spec.?hostNetwork.orValue(false)",
+        f"'hostNetwork = true cannot be used with the annotation {MESH}: the whole node could use its upstreams'",
+    )
+    envoys = f"{MESH_PORT}|{STATUS_PORT}"
+    yield _annotation(
+        "port",
+        f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
+        f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
+    )
+    upstreams = _plain_items("mesh")
+    port = "item.split(':')[1].trim()"
+    # A check of Envoy's own ports would pass although the application is dead.
+    checked = "(variables.check.trim().split('/')[0] + ':').split(':')[1]"
+    yield _annotation(
+        "check",
+        f"!variables.meshed || !{_matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
+        f"&& {port} != '' && {port} == {checked})",
+        f"in the mesh a port of the application, but not {MESH_PORT}, {STATUS_PORT} or that of an upstream",
+    )
+    counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
+    formed = f"{_matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
+    reserved = _matches("item", f"({naming.reserved_services}) *:.*")
+    free = f"!{_matches(port, envoys)} && {port} != variables.port.trim() && !{reserved}"
+    same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
+    yield _annotation(
+        "mesh",
+        f"!variables.meshed || variables.mesh.trim().lowerAscii() == 'true' || {counted} "
+        f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
+        f"true, false, or at most {_MOST_UPSTREAMS} different services that the pod calls, each with its own port at "
+        f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
+        f"or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
+    )
+    # The policy that adds Envoy fails open, and the pod's ports would be open too.
+    yield _validation(
+        f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
+        f"'the pod has the annotation {MESH}, but has no Envoy: try again when pulumi up has ended. If you "
+        "add sidecars yourself, use those of mesh_sidecar, with its labels'",
+    )
+
+
+def warnings() -> Iterator[Validation]:
+    """Yield the validations that find likely mistakes. Such a pod may be meant for a cluster of a later version."""
+    known = [f"{PREFIX}{name}" for name in ANNOTATIONS]
+    unknown = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}') && !(key in {known}))"
+    yield _validation(
+        f"size({unknown}) == 0",
+        f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'",
+    )
+    own = "object.metadata.?annotations.orValue({})"
+    yield _validation(
+        f"{_REGISTERS} || !{known}.exists(key, key != '{MESH}' && (key in variables.annotations || key in {own}))",
+        f"'no pod is registered with Consul: the pod, or the pod template, needs the annotation {PORT}'",
+    )
+    yield _validation(
+        f"variables.meshed || !({joins_mesh(own)})",
+        f"'no pod is in the mesh: the pod template needs the annotation {MESH}'",
+    )
+
+
+def _items(name: str) -> str:
+    """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
+    return _trimmed(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
+
+
+def _plain_items(name: str) -> str:
+    """Return the expression for an annotation's parts between commas and line breaks."""
+    return _trimmed(f"variables.{name}.replace('\\n', ',').split(',')")
+
+
+def _trimmed(parts: str) -> str:
+    """Return the expression for a list with each string trimmed, and without empty strings."""
+    return f"{parts}.map(part, part.trim()).filter(part, part != '')"
+
+
+def _matches(text: str, pattern: str) -> str:
+    return f"{text}.matches({json.dumps(f'^({pattern})$')})"
+
+
+def _annotation(name: str, valid: str, allowed: str) -> Validation:
+    # Kubernetes drops a message that has a line break, or more than 5 KiB.
+    value = f"(size(variables.{name}) > 200 ? '(a long text)' : strings.quote(variables.{name}))"
+    return _validation(
+        f"!({_REGISTERS}) || {valid}",
+        f"'annotation {PREFIX}{name} = ' + {value} + ' cannot be used; allowed: {allowed}'",
+    )
+
+
+def _validation(valid: str, message: str) -> Validation:
+    return {"expression": valid, "messageExpression": message}

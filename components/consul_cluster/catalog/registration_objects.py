@@ -1,0 +1,144 @@
+"""The objects with which the pods of other projects register: a ConfigMap for sidecars, and admission policies."""
+
+import asyncio
+from typing import Any
+
+import pulumi
+from pulumi_kubernetes.core.v1 import ConfigMap
+
+from consul_cluster.catalog.admission import mesh_spec, registering_spec, validating_spec, workload_patch
+from consul_cluster.catalog.annotation_rules import errors, warnings
+from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import CA_CERTIFICATE
+from consul_cluster.identity import PROJECT
+from consul_cluster.network.services import Services
+from consul_cluster.trust.authority import Authority
+
+_MISSING_API = (
+    f"{PROJECT}:registerPods = true cannot be used: this Kubernetes has no MutatingAdmissionPolicy in "
+    "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.36 or later. Remove the setting. From Kubernetes 1.30 on, "
+    "you can instead list the pods' ServiceAccounts in serviceLogins, and add the sidecar to the pods with "
+    "consul_cluster.registration_sidecar: docs/applications.md, Without admission policies"
+)
+
+# An API server reads changed policies once a second, and no status says when: Kubernetes'
+# apiserver/pkg/admission/plugin/policy/generic/policy_source.go.
+_IN_EFFECT_SECONDS = 3
+
+
+def create_registration(
+    cluster: Cluster,
+    authority: Authority,
+    services: Services,
+    meshed: Sidecar | None,
+    annotations: dict[str, str],
+    opts: pulumi.ResourceOptions,
+    after_health: pulumi.ResourceOptions,
+) -> None:
+    """Create what sidecars read, if pods may log in or register. With `register_pods`, also create the policies.
+
+    A pod in the mesh gets the sidecars `meshed`, and the `annotations`. A preview raises RunError if Kubernetes has no
+    such policies.
+    """
+    naming, settings = cluster.naming, cluster.settings
+    if not settings.register_pods and not settings.service_logins:
+        return
+    sidecar = registration_sidecar(
+        namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
+    )
+    in_mesh = settings.mesh_namespaces
+    patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if meshed else {})
+    _create_config(cluster, authority, services, patches, opts)
+    role = _create_role(cluster, opts)
+    if not settings.register_pods:
+        return
+    namespaces = settings.client_namespaces
+    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming, in_mesh)), "Deny", opts)
+    _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
+    # An image that cannot run would keep the pods of others from starting.
+    last = _until_in_effect(naming.registration, after_health)
+    mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
+    if meshed:
+        _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, annotations), None, last)
+    if pulumi.runtime.is_dry_run():
+        pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
+
+
+def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    """Return options with which the update waits for a changed policy, so that the next pod gets the sidecar."""
+
+    async def wait(_args: pulumi.ResourceHookArgs) -> None:
+        await asyncio.sleep(_IN_EFFECT_SECONDS)
+
+    hook = pulumi.ResourceHook(name, wait)
+    hooks = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
+    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks))
+
+
+def _check_api(policy: Any, *others: Any) -> None:
+    """Raise RunError if Kubernetes has answered a preview with the metadata of other objects, but not of the policy.
+
+    If Kubernetes does not know a kind, the provider returns the inputs, which have no UID.
+    """
+    if policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
+        raise pulumi.RunError(_MISSING_API)
+
+
+def _create_config(
+    cluster: Cluster, authority: Authority, services: Services, patches: dict[str, str], opts: pulumi.ResourceOptions
+) -> None:
+    """Create the ConfigMap with what may change while a sidecar runs, and with the sidecars as patches of workloads."""
+    addresses = [service.spec.cluster_ip for service in services.by_client.values() or [services.client_api]]
+    data = {
+        CA_CERTIFICATE: authority.chains,
+        "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
+        **patches,
+    }
+    name = cluster.naming.registration
+    ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)
+
+
+def _create_role(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Output[Any]:
+    """Let the ServiceAccounts of `client_namespaces` read the ConfigMap. Return the Role's metadata."""
+    # Few clusters need this module, and its import takes time.
+    from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
+
+    name, group = cluster.naming.registration, "rbac.authorization.k8s.io"
+    role = Role(
+        name,
+        metadata=cluster.metadata(name),
+        rules=[{"api_groups": [""], "resources": ["configmaps"], "resource_names": [name], "verbs": ["get"]}],
+        opts=opts,
+    )
+    RoleBinding(
+        name,
+        metadata=cluster.metadata(name),
+        role_ref={"api_group": group, "kind": "Role", "name": role.metadata.name},
+        subjects=[
+            {"api_group": group, "kind": "Group", "name": f"system:serviceaccounts:{namespace}"}
+            for namespace in cluster.settings.client_namespaces
+        ],
+        opts=opts,
+    )
+    return role.metadata
+
+
+def _create_policy(
+    cluster: Cluster, purpose: str, spec: dict[str, Any], action: str | None, opts: pulumi.ResourceOptions
+) -> pulumi.Output[Any]:
+    """Create a policy and its binding: a validating one with `action`, or else a mutating one. Return its metadata."""
+    # pulumi-kubernetes has classes for mutating policies only from 4.31 on.
+    from pulumi_kubernetes.apiextensions import CustomResource
+
+    own = f"{cluster.naming.name}-{purpose}"
+    # A policy belongs to no namespace.
+    name = cluster.namespace.apply(lambda namespace: f"{own}.{namespace}")
+
+    def create(kind: str, spec: dict[str, Any]) -> Any:
+        metadata = {"name": name, "labels": cluster.naming.labels()}
+        return CustomResource(own, "admissionregistration.k8s.io/v1", kind, metadata=metadata, spec=spec, opts=opts)
+
+    kind = "ValidatingAdmissionPolicy" if action else "MutatingAdmissionPolicy"
+    create(f"{kind}Binding", {"policyName": name, **({"validationActions": [action]} if action else {})})
+    return create(kind, spec).metadata

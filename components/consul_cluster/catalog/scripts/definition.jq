@@ -1,0 +1,52 @@
+# Print the pod's service definition, https://developer.hashicorp.com/consul/api-docs/agent/service#register-service.
+# The input is what annotations.jq prints. $role, $id, $status and $stopping are those of register.sh.
+
+def host($port): (env.POD_IP | if contains(":") then "[\(.)]" else . end) + ":\($port)";
+def check($check_id; $name): {CheckID: $check_id, Name: $name, Status: $status, Interval: "2s", Timeout: "2s"};
+
+# If the pod ends without deregistering, another pod may get its address and pass the other checks.
+def sidecar_check: {CheckID: "\($id):sidecar", Name: "Sidecar", Status: "passing", TTL: "1m", DeregisterCriticalServiceAfter: "1m"};
+
+# A check that stays critical, if the pod takes no calls.
+def closed($owner): select($stopping != "" or .ports == [])
+    | {CheckID: "\($owner):closed", Name: "Takes calls", TTL: "8760h",
+       Notes: "The pod only calls others: it has no port, or it is stopping"};
+
+# In the mesh, Envoy checks the application, and the client asks Envoy. As in the probes of Kubernetes, TLS is not verified:
+# certificates do not have the addresses of pods.
+def target: .check
+    | if $role == "mesh" then {HTTP: "http://\(host(env.STATUS_PORT))/health"}
+      elif .kind == "tcp" then {TCP: host(.port)}
+      elif .kind == "grpc" then {GRPC: (host(.port) + .path)}
+      else {HTTP: "\(.kind)://\(host(.port))\(.path)", TLSSkipVerify: (.kind == "https")} end;
+
+# Envoy is as healthy as the instance. An alias can miss a check that a repeated registration adds, so Envoy is closed by itself.
+# With IPv6, Consul's default for both addresses is ::1.
+def proxy: "\($id)-sidecar-proxy" as $own | {
+    Port: (env.MESH_PORT | tonumber),
+    Proxy: {
+        LocalServiceAddress: "127.0.0.1",
+        Upstreams: (.upstreams | map({DestinationName: .name, LocalBindAddress: "127.0.0.1", LocalBindPort: .port}))
+    },
+    Checks: [closed($own), {CheckID: $own, Name: "Instance", AliasService: $id, Status: $status}]
+};
+
+def application: {
+    Tags: .tags,
+    Meta: (.meta + {"pod-name": env.POD_NAME, "k8s-namespace": env.POD_NAMESPACE}),
+    Checks: [check($id; "Application") + target, closed($id), sidecar_check]
+}
+    + (.ports | if .[0].name then {Ports: (map({Name: .name, Port: .number}) | .[0].Default = true)} else {Port: (.[0].number // 0)} end)
+    + if $role == "mesh" then {Connect: {SidecarService: proxy}} else {} end;
+
+def gateway: {
+    Kind: "mesh-gateway",
+    Port: (env.MESH_PORT | tonumber),
+    Checks: [
+        check($id; "Envoy listens") + {TCP: host(env.MESH_PORT)},
+        check("\($id):alive"; "Envoy answers") + {HTTP: "http://\(host(env.STATUS_PORT))\(env.ALIVE_PATH)"},
+        sidecar_check
+    ]
+};
+
+{ID: $id, Name: env.SERVICE, Address: env.POD_IP} + if $role == "gateway" then gateway else application end

@@ -1,0 +1,115 @@
+"""The sidecar that registers a pod with Consul. How it works: README.md beside this file."""
+
+import hashlib
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from pulumi_kubernetes.core.v1 import (
+    ContainerArgsDict,
+    EnvVarArgsDict,
+    LifecycleArgsDict,
+    SecurityContextArgsDict,
+    VolumeArgsDict,
+    VolumeProjectionArgsDict,
+)
+
+from consul_cluster.catalog.annotation_rules import ANNOTATIONS, PREFIX
+from consul_cluster.consul.agent_config import HTTPS_PORT
+from consul_cluster.identity import AGENT
+from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, variables
+from consul_cluster.kubernetes.scripts import shell, without_comments
+from consul_cluster.naming import Naming
+
+SCRIPTS = Path(__file__).with_name("scripts")
+"""The folder with the sidecar's programs."""
+
+DRAIN_SECONDS = 5
+"""How long an application goes on after its pod is deleted: for the sidecar, and for callers who have just found it."""
+
+RUN_DIR = "/consul/run"
+_IDENTITY_DIR = "/consul/identity"
+
+_FIELDS = {
+    "POD_NAME": "metadata.name",
+    "POD_NAMESPACE": "metadata.namespace",
+    "POD_UID": "metadata.uid",
+    "POD_IP": "status.podIP",
+    "SERVICE": "spec.serviceAccountName",
+    **{name.upper(): f"metadata.annotations['{PREFIX}{name}']" for name in ANNOTATIONS},
+}
+
+
+@dataclass(frozen=True)
+class Sidecar:
+    """What a pod template needs, besides its annotations, to become an instance of a service."""
+
+    init_containers: list[ContainerArgsDict]
+    volumes: list[VolumeArgsDict]
+    lifecycle: LifecycleArgsDict
+    """For the application's containers: it delays their stop until the instance is deregistered."""
+    labels: dict[str, str] = field(default_factory=dict[str, str])
+    """For the pod."""
+
+
+def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, openshift: bool = False) -> Sidecar:
+    """Return what `registerPods` adds to a pod, for Kubernetes 1.30 and later.
+
+    `namespace` and `image` are outputs of the cluster, `name` is the name of its component, `openshift` its setting.
+    """
+    naming = Naming(name, namespace)
+    own = container_name(naming)
+    security: SecurityContextArgsDict = {
+        **CONTAINER_SECURITY,
+        "run_as_non_root": True,
+        "seccomp_profile": {"type": "RuntimeDefault"},
+    }
+    environment = {
+        "CLIENT_URL": f"https://{naming.host(naming.clients)}:{HTTPS_PORT}",
+        "CONFIG_PATH": f"/api/v1/namespaces/{namespace}/configmaps/{naming.registration}",
+        "ACCOUNT_DIR": _IDENTITY_DIR,
+    }
+    container: ContainerArgsDict = {
+        "name": own,
+        "image": image,
+        "restart_policy": "Always",
+        "command": sidecar_command("service"),
+        "working_dir": RUN_DIR,
+        "env": [
+            *variables(environment),
+            *(
+                EnvVarArgsDict(name=key, value_from={"field_ref": {"field_path": path}})
+                for key, path in _FIELDS.items()
+            ),
+        ],
+        # With shareProcessNamespace, the script is not process 1.
+        "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", f"kill -USR1 $(cat {RUN_DIR}/pid)"]}}},
+        # A ResourceQuota may demand each of the four.
+        "resources": {"requests": {"cpu": "20m", "memory": "16Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}},
+        "security_context": security if openshift else {**security, "run_as_user": USER},
+        "volume_mounts": [
+            {"name": f"{own}-run", "mount_path": RUN_DIR},
+            {"name": f"{own}-identity", "mount_path": _IDENTITY_DIR, "read_only": True},
+        ],
+    }
+    identity: list[VolumeProjectionArgsDict] = [
+        {"service_account_token": {"path": "token"}},
+        {"config_map": {"name": "kube-root-ca.crt"}},
+    ]
+    volumes: list[VolumeArgsDict] = [
+        {"name": f"{own}-run", "empty_dir": {"medium": "Memory"}},
+        {"name": f"{own}-identity", "projected": {"sources": identity}},
+    ]
+    return Sidecar([container], volumes, {"pre_stop": {"sleep": {"seconds": DRAIN_SECONDS}}})
+
+
+def sidecar_command(role: str, *for_envoy: str) -> list[str]:
+    """Return the command of a sidecar with one of the roles of register.sh."""
+    filters = (without_comments((SCRIPTS / name).read_text()) for name in ("annotations.jq", "definition.jq"))
+    return shell(SCRIPTS / "register.sh", role, *filters, *for_envoy)
+
+
+def container_name(naming: Naming) -> str:
+    """Return a short name that differs between clusters, because a pod may register with several."""
+    if naming == Naming(AGENT, AGENT):
+        return "consul-register"
+    return f"consul-register-{hashlib.sha256(naming.host(naming.name).encode()).hexdigest()[:6]}"

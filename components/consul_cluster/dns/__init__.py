@@ -1,0 +1,1 @@
+"""Consul's names in Kubernetes' DNS."""

@@ -1,0 +1,51 @@
+"""What the engine knows about the stack that runs, and its SDK has no function for."""
+
+import os
+import time
+from collections.abc import Mapping
+from typing import Any
+
+import pulumi
+from pulumi.runtime.config import CONFIG, get_config_env, is_config_secret
+
+# A function of the engine, behind listResourceOutputs of Pulumi's Node.js SDK: the outputs of every resource in the
+# state of a stack, also of the one that runs.
+_READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
+_READS = 20
+_READ_INTERVAL_SECONDS = 0.1
+
+# Pulumi's variable for the option --refresh. `make preview` sets it to false, because it has no cluster.
+_REFRESH = "PULUMI_OPTION_REFRESH"
+
+State = Mapping[str, Any]
+"""The outputs of each resource, by URN."""
+
+
+def stack_name() -> str:
+    """Return the full name of the stack that runs: ORGANIZATION/PROJECT/STACK."""
+    return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+
+
+def stack_config() -> tuple[dict[str, Any], list[str]]:
+    """Return the stack's whole configuration, and the keys of its secrets. `pulumi.Config` cannot list keys."""
+    config = {**get_config_env(), **CONFIG.get()}
+    return config, [key for key in config if is_config_secret(key)]
+
+
+def read_state(reads: int = _READS) -> State:
+    """Return the state of the stack that runs. Try at most `reads` times."""
+    try:
+        state: dict[str, Any] = pulumi.runtime.invoke(_READ_STATE, {"stackName": stack_name()}).value
+    except Exception:
+        # The engine writes the state at the same time. A read of a file:// backend then may fail: the file with the
+        # attributes of the state's file is empty for a moment.
+        if reads == 1:
+            raise
+        time.sleep(_READ_INTERVAL_SECONDS)
+        return read_state(reads - 1)
+    return {urn: resource["outputs"] for urn, resource in state.get("outputs", {}).items()}
+
+
+def is_connected() -> bool:
+    """Return whether the program may read from Kubernetes."""
+    return not (pulumi.runtime.is_dry_run() and os.environ.get(_REFRESH) == "false")

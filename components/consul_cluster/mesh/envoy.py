@@ -1,0 +1,125 @@
+"""The sidecars of a pod in the service mesh: the one that registers it, and Envoy. See README.md beside this file."""
+
+import json
+import math
+from pathlib import Path
+from typing import Any
+
+import yaml
+from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
+
+from consul_cluster.catalog.annotation_rules import MESH
+from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar, sidecar_command
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
+from consul_cluster.identity import AGENT
+from consul_cluster.kubernetes.pod import requirements, variables
+from consul_cluster.kubernetes.scripts import without_comments
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Resources, quantity
+from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
+
+LABELS = {MESH: "true"}
+"""The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
+
+CONTAINER = "consul-envoy"
+
+STATUS_PORT_NAME = "envoy-status"
+
+_SCRIPTS = Path(__file__).with_name("scripts")
+_BOOTSTRAP = "envoy.yaml"
+
+# The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
+_UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
+
+# A client checks the instance every 2 s. A rollout must not stop an old pod before callers know the new one.
+_KNOWN_AFTER_SECONDS = 5
+
+# A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
+_LISTENER_DRAIN_SECONDS = 3600
+
+
+def mesh_sidecar(
+    *,
+    namespace: str,
+    image: str,
+    name: str = AGENT,
+    openshift: bool = False,
+    envoy_image: str = DEFAULT_ENVOY_IMAGE,
+    envoy_resources: Resources = DEFAULT_ENVOY_RESOURCES,
+) -> Sidecar:
+    """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
+
+    The first four arguments are those of `registration_sidecar`. The others are like the settings of their names.
+    """
+    plain = registration_sidecar(namespace=namespace, image=image, name=name, openshift=openshift)
+    (register,) = plain.init_containers
+    containers = [
+        _registration_container(register, Naming(name, namespace)),
+        _envoy(register, envoy_image, envoy_resources),
+    ]
+    return Sidecar(containers, plain.volumes, plain.lifecycle, dict(LABELS))
+
+
+def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
+    """Return `mesh_sidecar` for the settings of a cluster."""
+    naming, settings = cluster.naming, cluster.settings
+    return mesh_sidecar(
+        namespace=naming.namespace,
+        image=settings.image,
+        name=naming.name,
+        openshift=settings.openshift,
+        envoy_image=settings.envoy_image,
+        envoy_resources=settings.envoy_resources,
+    )
+
+
+def envoy_command(role: str) -> list[str]:
+    """Return the command that registers a proxy and writes its files, with the role `mesh` or `gateway`."""
+    bootstrap = json.dumps(yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text()), separators=(",", ":"))
+    return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), bootstrap)
+
+
+def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
+    """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
+    environment = {
+        "MESH_PORT": str(MESH_PORT),
+        "STATUS_PORT": str(STATUS_PORT),
+        "GRPC_PORT": str(GRPC_TLS_PORT),
+        "CLIENT_HOST": naming.host(naming.clients),
+    }
+    return register | {
+        "command": envoy_command("mesh"),
+        "env": [*register["env"], *variables(environment)],
+        "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["test", "-s", _BOOTSTRAP]}},
+    }
+
+
+def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict:
+    """Return Envoy's container. It has the user and the working directory of the one that writes its files."""
+    options = {
+        "config-path": _BOOTSTRAP,
+        "concurrency": math.ceil(quantity(resources.limits.cpu or "0")) or 2,
+        "drain-strategy": "immediate",
+        "drain-time-s": _LISTENER_DRAIN_SECONDS,
+        "log-level": "warn",
+    }
+    arguments = [str(word) for option, value in options.items() for word in (f"--{option}", value)]
+    return {
+        "name": CONTAINER,
+        "image": image,
+        "restart_policy": "Always",
+        "command": ["envoy", "--disable-hot-restart", *arguments],
+        "working_dir": register["working_dir"],
+        "ports": [{"name": STATUS_PORT_NAME, "container_port": STATUS_PORT}],
+        "startup_probe": {**_UNTIL_IT_WORKS, "tcp_socket": {"port": MESH_PORT}},
+        "readiness_probe": {
+            "http_get": {"path": "/health", "port": STATUS_PORT},
+            "period_seconds": 1,
+            "timeout_seconds": 5,
+            "success_threshold": _KNOWN_AFTER_SECONDS,
+        },
+        "resources": requirements(resources),
+        "security_context": register["security_context"],
+        "volume_mounts": [each for each in register["volume_mounts"] if each["mount_path"] == register["working_dir"]],
+    }

@@ -1,0 +1,74 @@
+"""What surrounds the pods of the service mesh: the NetworkPolicy that closes them, and how Prometheus finds them."""
+
+from typing import Any
+
+import pulumi
+from pulumi_kubernetes.apiextensions import CustomResource
+from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
+from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
+
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from consul_cluster.identity import CLIENT
+from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
+from consul_cluster.kubernetes.namespace import ensure_namespace
+from consul_cluster.mesh.envoy import LABELS, STATUS_PORT_NAME
+from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
+from consul_cluster.naming import Naming
+from consul_cluster.network.policies import Peers, in_namespaces, scrapers, tcp
+from consul_cluster.settings import Settings
+
+
+def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkPolicy]:
+    """Create each of `mesh_namespaces` with a NetworkPolicy, and a PodMonitor if the Prometheus Operator monitors."""
+    naming, settings = cluster.naming, cluster.settings
+    name = f"{naming.name}-mesh"
+    if settings.mesh_namespaces and settings.monitoring == "operator":
+        spec = pod_monitor(settings)
+        CustomResource(name, OPERATOR_API, "PodMonitor", metadata=cluster.metadata(name), spec=spec, opts=opts)
+    # The names of two clusters may be equal, if their namespaces differ.
+    unique = cluster.namespace.apply(lambda own: f"{name}.{own}")
+
+    def close(namespace: str) -> NetworkPolicy:
+        own = f"{name}-{namespace}"
+        existing = ensure_namespace(own, namespace, settings, opts)
+        metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
+        metadata["annotations"] = MESH_POLICY_WAIVER
+        return NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts)
+
+    return [close(namespace) for namespace in settings.mesh_namespaces]
+
+
+def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
+    """Return the spec of the NetworkPolicy with which the pods of the mesh take calls only at Envoy's ports. Pure."""
+    (home,) = in_namespaces([naming.namespace])
+    watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}, *scrapers(settings)]
+    callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
+    if settings.has_mesh_gateway:
+        callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway)}})
+    return {
+        "pod_selector": {"match_labels": LABELS},
+        "policy_types": ["Ingress"],
+        "ingress": [
+            {"from_": callers, "ports": tcp(MESH_PORT)},
+            {"from_": watchers, "ports": tcp(STATUS_PORT)},
+        ],
+    }
+
+
+def scrape_annotations(settings: Settings) -> dict[str, str]:
+    """Return the annotations by which Prometheus finds a pod's Envoy, if it looks for annotations. Pure."""
+    wanted = {"prometheus.io/scrape": "true", "prometheus.io/port": str(STATUS_PORT), "prometheus.io/path": "/metrics"}
+    return wanted if settings.monitoring == "annotations" else {}
+
+
+def pod_monitor(settings: Settings) -> dict[str, Any]:
+    """Return the spec of a PodMonitor for all Envoys. Pure.
+
+    https://prometheus-operator.dev/docs/api-reference/api/#monitoring.coreos.com/v1.PodMonitorSpec
+    """
+    return {
+        "namespaceSelector": {"matchNames": settings.envoy_namespaces},
+        "selector": {"matchLabels": LABELS},
+        "podMetricsEndpoints": [{"port": STATUS_PORT_NAME}],
+    }

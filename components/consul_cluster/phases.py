@@ -1,0 +1,215 @@
+"""The phases of every update. What each changes, and why in this order: agents/README.md, Update."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+
+import pulumi
+from pulumi_kubernetes.apps.v1 import StatefulSet
+from pulumi_kubernetes.batch.v1 import Job
+
+from consul_cluster.agents.agent_files import (
+    AgentFiles,
+    create_agent_config,
+    create_agent_files,
+    create_certificate_secrets,
+    create_start_files,
+    fill_secrets,
+    mark_formed,
+)
+from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
+from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
+from consul_cluster.catalog.registration_objects import create_registration
+from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
+from consul_cluster.changes.update import Update
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.acl_tokens import METRICS, Token, all_tokens
+from consul_cluster.dns.cluster_dns import create_cluster_dns
+from consul_cluster.engine.order import Steps, known_after
+from consul_cluster.jobs.acl_job import create_acl_job
+from consul_cluster.jobs.health_check import create_health_check
+from consul_cluster.jobs.logout import create_logout
+from consul_cluster.jobs.peer_watch import create_peer_watch
+from consul_cluster.jobs.preflight import create_preflight
+from consul_cluster.jobs.snapshots import (
+    SnapshotScripts,
+    create_snapshot_cron_jobs,
+    create_snapshot_job,
+    create_snapshot_scripts,
+)
+from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
+from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
+from consul_cluster.kubernetes.priority_class import create_priority_class
+from consul_cluster.kubernetes.protection import protected
+from consul_cluster.kubernetes.service_accounts import create_service_accounts
+from consul_cluster.mesh.envoy import cluster_mesh_sidecar
+from consul_cluster.mesh.mesh_gateway import create_mesh_gateway
+from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
+from consul_cluster.mesh.official_chart import create_chart_secret
+from consul_cluster.monitoring.prometheus_objects import create_monitoring
+from consul_cluster.naming import Naming
+from consul_cluster.network.policies import create_network_policies
+from consul_cluster.network.services import Services, create_services
+from consul_cluster.network.ui_ingress import create_ui_ingress
+from consul_cluster.outputs import Parts
+from consul_cluster.settings import Settings
+from consul_cluster.storage import Storage, create_storage
+from consul_cluster.trust.authority import AgentCertificates, Authority
+from consul_cluster.trust.cert_manager import try_issuers
+from consul_cluster.trust.given_ca import GivenCa
+from consul_cluster.trust.keys import Keys, create_keys
+
+
+@dataclass(frozen=True)
+class Credentials:
+    """The keys and tokens of an update. `revoked` are the accessor IDs of tokens that are no longer declared."""
+
+    keys: Keys
+    given_cas: Mapping[int, GivenCa]
+    tokens: Mapping[str, Token]
+    revoked: pulumi.Output[list[str]]
+
+
+@dataclass(frozen=True)
+class Foundation:
+    """What pods need. A resource with `opts` waits only for the guard."""
+
+    cluster: Cluster
+    keys: Keys
+    authority: Authority
+    certificates: AgentCertificates | None
+    storage: Storage
+    services: Services
+    files: AgentFiles
+    acl: Acl | None
+    snapshots: SnapshotScripts | None
+    opts: pulumi.ResourceOptions
+
+
+@dataclass(frozen=True)
+class Checked:
+    """The pre-flight check. A resource with `opts` waits for it."""
+
+    job: Job
+    guard: ServersGuard
+    opts: pulumi.ResourceOptions
+
+
+@dataclass(frozen=True)
+class Prepared:
+    """What the running servers do before they change, if anything. A resource with `opts` waits for the tokens."""
+
+    acl_jobs: Sequence[Job]
+    files: AgentFiles
+    opts: pulumi.ResourceOptions
+
+
+@dataclass(frozen=True)
+class Agents:
+    """The agents, their configuration, the hash of their specs, and the Job that creates their tokens."""
+
+    servers: StatefulSet
+    files: AgentFiles
+    revision: pulumi.Output[str]
+    acl_jobs: Sequence[Job]
+
+
+def guard(name: str, settings: Settings, update: Update, given: Mapping[int, GivenCa], steps: Steps) -> Credentials:
+    """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
+    keys = create_keys(name, settings, given, update.generations, steps.next())
+    tokens = all_tokens(Naming(name, settings.namespace), settings)
+    accessors = declared_accessors(tokens, keys)
+    steps.done(create_guard(name, update, keys.fingerprints, accessors, steps.next()))
+    return Credentials(keys, given, tokens, accessors.apply(update.revoked))
+
+
+def lay_foundation(name: str, settings: Settings, update: Update, credentials: Credentials, steps: Steps) -> Foundation:
+    """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
+    opts, keys, given = steps.next(), credentials.keys, credentials.given_cas
+    unchecked = create_namespace(Naming(name, settings.namespace), settings, update, opts)
+    secrets = create_certificate_secrets(unchecked, opts)
+    cluster = create_priority_class(refuse_unknown(unchecked, secrets), opts)
+    authority = Authority(name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
+    certificates = authority.sign_for_agents(cluster.naming, opts)
+    storage = create_storage(cluster, opts)
+    services = create_services(cluster, opts)
+    files = create_agent_files(cluster, secrets, opts)
+    acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, opts)
+    snapshots = create_snapshot_scripts(cluster, acl, keys, opts)
+    create_disruption_budgets(cluster, opts)
+    steps.done(
+        *create_service_accounts(cluster, opts),
+        *create_network_policies(cluster, opts),
+        *fill_secrets(cluster, files, authority, certificates, keys, opts),
+    )
+    return Foundation(cluster, keys, authority, certificates, storage, services, files, acl, snapshots, opts)
+
+
+def check_servers(base: Foundation, steps: Steps) -> Checked:
+    """Run the pre-flight check."""
+    cluster = base.cluster
+    guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas])
+    revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
+    job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
+    steps.done(job)
+    return Checked(job, guard, steps.next())
+
+
+def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
+    """Give the agents their tokens and files. Running servers first create new tokens, and save a snapshot."""
+    cluster, prepares = base.cluster, base.cluster.update.prepares
+    acl_jobs = create_acl_job(cluster, base.files, base.acl, checked.job, [], checked.opts) if prepares else []
+    steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
+    opts = steps.next()
+    saved = create_snapshot_job(cluster, base.files, base.snapshots, [], opts) if prepares else []
+    start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
+    steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
+    return Prepared(
+        acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], base.opts), opts
+    )
+
+
+def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
+    """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
+    cluster, files = base.cluster, prepared.files
+    specs = agent_specs(cluster, files, base.storage, base.acl)
+    servers = create_servers(cluster, specs.servers, checked.guard.servers(steps.next()))
+    steps.done(servers)
+    acl_jobs = prepared.acl_jobs or create_acl_job(cluster, files, base.acl, checked.job, [servers], checked.opts)
+    clients = create_clients(cluster, specs.clients, checked.guard.clients(steps.beside(*acl_jobs)))
+    steps.done(*acl_jobs, clients)
+    return Agents(servers, files, revision(specs.servers, specs.clients), acl_jobs)
+
+
+def check_health(base: Foundation, checked: Checked, prepared: Prepared, agents: Agents, steps: Steps) -> pulumi.Stash:
+    """Run the health check, and then save snapshots. Return the mark of a healthy cluster."""
+    cluster, settings, files = base.cluster, base.cluster.settings, agents.files
+    job = create_health_check(
+        cluster, files, base.certificates, base.keys, base.acl, checked.job, agents.revision, steps.next()
+    )
+    opts = protected(steps.next(job), when=settings.production)
+    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, opts)
+    # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
+    # would wait for a leader.
+    mark_formed(cluster, steps.next(healthy))
+    create_snapshot_cron_jobs(cluster, files, base.snapshots, steps.next(healthy))
+    if not cluster.update.prepares:
+        create_snapshot_job(cluster, files, base.snapshots, [healthy], prepared.opts)
+    return healthy
+
+
+def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
+    """Let monitoring, users and applications reach the agents. Nobody gets a token before it exists."""
+    cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
+    issued = known_after(agents.acl_jobs, acl.current_secret_ids()) if acl else None
+    create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, opts)
+    create_chart_secret(cluster, authority, issued, opts)
+    create_ui_ingress(cluster, authority, agents.servers, opts)
+    # No pod joins the mesh before its ports are closed.
+    closed = steps.next(healthy, *create_mesh(cluster, opts))
+    envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
+    create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)
+    create_cluster_dns(cluster, base.services, steps.next(healthy))
+    create_mesh_gateway(cluster, acl, closed)
+    create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
+    create_logout(cluster, agents.files, acl, steps.next(healthy))
+    return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, issued)

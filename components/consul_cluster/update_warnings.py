@@ -1,0 +1,45 @@
+"""What an update warns about: settings that are allowed, but probably not meant."""
+
+from collections.abc import Iterator, Mapping
+from datetime import datetime, timedelta
+
+from consul_cluster.changes.update import Update
+from consul_cluster.consul.merged_config import unequal_limits
+from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.identity import PROJECT
+from consul_cluster.mesh.intention_warnings import unknown_service_warnings
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Settings
+from consul_cluster.trust.given_ca import GivenCa, expiring_cas
+
+
+def warnings(
+    naming: Naming, settings: Settings, update: Update, given: Mapping[int, GivenCa], now: datetime
+) -> Iterator[str]:
+    """Yield the warnings of an update."""
+    if not update.creates:
+        yield from (f"{PROJECT}:{each.key}{each.path}: {each.reason}" for each in settings.doubtful())
+    if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
+        yield warning
+    if settings.would_expose_keys and not settings.closes_connect_api:
+        yield (
+            f"{PROJECT}:connectNativeApi: with `open`, callers without a token can read the mesh's private keys: "
+            "docs/security.md, Advisories"
+        )
+    yield from expiring_cas(given, now + timedelta(hours=settings.certificate_renewal_hours))
+    if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
+        yield (
+            f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
+            f"an alert about their age would fire. Set {hours + 1} or more"
+        )
+    yield from unknown_service_warnings(settings)
+    if update.left_mesh:
+        yield (
+            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there. "
+            "If there still are such pods, see docs/mesh.md, Leave the mesh"
+        )
+    if settings.allow_degraded:
+        yield "allowDegraded is true: servers may restart although others are missing"
+    if update.starts_over:
+        yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
+    yield from unequal_limits(naming, settings)

@@ -1,0 +1,89 @@
+"""The commands, probes and hooks of the agents, in a real cluster."""
+
+import shutil
+import time
+
+import pytest
+
+from consul_cluster.agents import SCRIPTS
+from consul_cluster.kubernetes.scripts import shell
+from tests.support.consul import wait_for
+from tests.support.loopback_cluster import SERVERS, LoopbackCluster, loopback_cluster
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory):
+    with loopback_cluster(tmp_path_factory.mktemp("agents")) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def cluster(running):
+    running.wait_until_healthy()
+    return running
+
+
+def hook(cluster: LoopbackCluster, server: str, program: str, *arguments: str, **others: str) -> int:
+    return cluster.run(shell(SCRIPTS / program, *arguments), **cluster.pod(server) | others)[0]
+
+
+def follower(cluster: LoopbackCluster) -> str:
+    """Return one other than consul-0, which stands for the Service of all servers."""
+    return next(server for server in SERVERS[1:] if server != cluster.leader())
+
+
+def log(cluster: LoopbackCluster, name: str) -> str:
+    return (cluster.folder / f"{name}.log").read_text()
+
+
+def test_a_server_has_started_when_raft_lists_its_id_as_a_voter(cluster):
+    voter = cluster.folder / "consul-1/data/voter"
+    assert hook(cluster, "consul-1", "vote.sh", NODE_ID_FILE=cluster.pod("consul-2")["NODE_ID_FILE"]) == 1
+    assert not voter.exists()
+    assert hook(cluster, "consul-1", "vote.sh") == 0
+    assert voter.exists()
+
+
+def test_a_follower_stops_at_once_and_a_leader_hands_over(cluster):
+    leader = cluster.leader()
+    assert hook(cluster, follower(cluster), "stop.sh", "120", "10") == 0
+    assert cluster.leader() == leader
+    assert hook(cluster, leader, "stop.sh", "120", "10") == 0
+    assert cluster.leader() != leader
+
+
+def test_a_leader_that_gets_sigterm_hands_over_and_stays_for_a_moment(cluster):
+    while (leader := cluster.leader()) == "consul-0":
+        hook(cluster, leader, "stop.sh", "120", "10")
+    process, started = cluster.processes[leader], time.monotonic()
+    process.terminate()
+    process.wait(timeout=30)
+    assert time.monotonic() - started > 2
+    assert "heartbeat timeout reached" not in log(cluster, "consul-0").partition("bootstrap")[2][-200:]
+    cluster.start(leader)
+
+
+def test_a_server_without_data_waits_for_its_name_and_stops_when_it_is_told_to(cluster):
+    server = follower(cluster)
+    (cluster.folder / "formed").touch()
+    cluster.kill(server)
+    shutil.rmtree(cluster.folder / server)
+    process = cluster.start(server)
+    wait_for("message", lambda: log(cluster, server).startswith("This server has no data"))
+    process.terminate()
+    assert process.wait(timeout=5) == 143
+    assert not (cluster.folder / server / "data").exists()
+    cluster.kill(server)
+    cluster.start(server)
+    wait_for("agent", lambda: cluster.get("agent/self", server))
+
+
+def test_a_client_starts_when_a_server_accepts_its_token(running):
+    token = running.folder / "management/token"
+    known = token.read_text()
+    token.write_text("5ec4e700-0000-4000-8000-000000000000")
+    running.start("consul-client-0")
+    wait_for("message", lambda: "ACL not found" in log(running, "consul-client-0"))
+    assert log(running, "consul-client-0").startswith("Waiting for a server at https://consul-ui.here.svc:8501: ")
+    token.write_text(known)
+    wait_for("client", lambda: running.get("catalog/nodes", "consul-client-0"))

@@ -1,0 +1,56 @@
+"""The servers' liveness probe finds the deadlock of a real Consul after a restore (agents/README.md)."""
+
+from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager, suppress
+from pathlib import Path
+from threading import Event
+from uuid import uuid4
+
+import httpx
+
+from consul_cluster.agents import SCRIPTS
+from consul_cluster.kubernetes.scripts import shell
+from tests.support.consul import wait_for
+from tests.support.dev_agent import DevAgent, dev_agent
+
+ALIVE = shell(SCRIPTS / "alive.sh", "/no/log", "/no/file", "0")
+CALLERS = 8
+
+
+@contextmanager
+def new_queries(agent: DevAgent) -> Generator[None]:
+    """Begin blocking health queries during the block, each for another service."""
+    stop = Event()
+
+    def ask() -> None:
+        while not stop.is_set():
+            with suppress(httpx.TransportError):
+                agent.api.get(f"health/service/{uuid4()}?index=1&wait=1ms", timeout=1)
+
+    with ThreadPoolExecutor(CALLERS) as pool:
+        for _ in range(CALLERS):
+            pool.submit(ask)
+        try:
+            yield
+        finally:
+            stop.set()
+
+
+def test_a_deadlocked_server_is_not_alive_although_it_names_the_leader(tmp_path: Path) -> None:
+    with dev_agent(tmp_path, data_dir=str(tmp_path / "server")) as agent:
+        snapshot = agent.api.get("snapshot").content
+        assert agent.run(ALIVE, {}) == (0, "")
+
+        def hangs_after_restores() -> bool:
+            try:
+                for _ in range(20):
+                    agent.api.put("snapshot", content=snapshot)
+            except httpx.ReadTimeout:
+                return agent.run(ALIVE, {}) == (1, "The agent does not answer\n")
+            return False
+
+        with new_queries(agent):
+            wait_for("deadlock", hangs_after_restores, 240)
+        assert agent.run(ALIVE, {})[0] == 1
+        assert agent.api.get("status/leader").json()

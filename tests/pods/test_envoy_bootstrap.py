@@ -1,0 +1,119 @@
+"""A real Envoy accepts the bootstrap that a sidecar writes, and checks the application as the annotation says."""
+
+import re
+import ssl
+import subprocess
+from collections.abc import Generator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from http import HTTPStatus
+from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
+from threading import Event, Thread
+
+import grpc
+import pytest
+
+from consul_cluster import mesh_sidecar
+from tests.support.consul import wait_for
+from tests.support.image import debian_program
+from tests.support.own_ca import ca
+from tools import toolchain
+from tools.toolchain.envoy_archive import PROGRAM
+from tools.toolchain.parts import ENVOY_VERSION
+
+
+def envoy() -> Path:
+    return toolchain.part_folder("envoy") / PROGRAM
+
+
+def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
+    """Write the files of a pod's Envoy, which has no Consul. Return Envoy's command."""
+    register, proxy = mesh_sidecar(namespace="consul", image=toolchain.CONSUL_IMAGE).init_containers
+    *_, annotations, _, program, template = register["command"]
+    environment = {each["name"]: each.get("value", "") for each in register["env"]}
+    environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder)} | pod
+    jq = [*debian_program("jq"), "--null-input"]
+    inputs = subprocess.check_output([*jq, annotations], env=environment) + b'{"Node": {"Datacenter": "dc1"}}'
+    named = {"file": "envoy", "proxy": "web-1", "ca": "", "header": ""}
+    options = [word for name, value in named.items() for word in ("--arg", name, value)]
+    command = [*jq, *options, "--argjson", "template", template, program]
+    (folder / "envoy.yaml").write_bytes(subprocess.check_output(command, input=inputs, env=environment))
+    for name in ("client.yaml", "xds.yaml", "ca.yaml"):
+        (folder / name).write_text("resources: []")
+    return [envoy(), *proxy["command"][1:]]
+
+
+def test_the_image_of_the_tests_has_the_version_of_its_envoy() -> None:
+    assert f"/{ENVOY_VERSION}/" in subprocess.check_output([envoy(), "--version"], text=True)
+
+
+@pytest.mark.parametrize(
+    "pod",
+    [
+        {"PORT": ""},
+        {"POD_IP": "fd00::1"},
+        *({"CHECK": check} for check in ("http", ':81/a"b#c?d=@E@', "https:443/a", "grpc", "gRPC:81/shop.Cart")),
+    ],
+    ids=str,
+)
+def test_envoy_accepts_the_bootstrap(tmp_path: Path, pod: dict[str, str]) -> None:
+    command = [*prepared(tmp_path, pod), "--mode", "validate"]
+    said = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert said.stdout == "configuration 'envoy.yaml' OK\n", said.stderr
+
+
+@contextmanager
+def https_application(healthy: Event, folder: Path) -> Generator[int]:
+    """Serve /health with a certificate that nobody trusts. Yield the port."""
+
+    class Handler(BaseHTTPRequestHandler):
+        def do_GET(self) -> None:
+            self.send_error(HTTPStatus.OK if healthy.is_set() and self.path == "/health" else HTTPStatus.NOT_FOUND)
+
+    own, context = ca("application"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    (folder / "own.pem").write_text(own.pem + own.key)
+    context.load_cert_chain(folder / "own.pem")
+    with HTTPServer(("127.0.0.1", 0), Handler) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
+        Thread(target=server.serve_forever, daemon=True).start()
+        yield server.server_port
+        server.shutdown()
+
+
+@contextmanager
+def grpc_application(healthy: Event, _folder: Path) -> Generator[int]:
+    """Serve https://github.com/grpc/grpc/blob/master/doc/health-checking.md for shop.Cart. Yield the port."""
+
+    def check(request: bytes, _context: object) -> bytes:
+        serving, not_serving = b"\x08\x01", b"\x08\x02"
+        return serving if healthy.is_set() and request.endswith(b"\x09shop.Cart") else not_serving
+
+    methods = {"Check": grpc.unary_unary_rpc_method_handler(check)}
+    server = grpc.server(ThreadPoolExecutor(), [grpc.method_handlers_generic_handler("grpc.health.v1.Health", methods)])
+    port = server.add_insecure_port("127.0.0.1:0")
+    server.start()
+    yield port
+    server.stop(None)
+
+
+@pytest.mark.parametrize(
+    ("check", "application"), [("https/health", https_application), ("grpc/shop.Cart", grpc_application)]
+)
+def test_envoy_follows_the_health_of_the_application(tmp_path: Path, check: str, application) -> None:
+    def flags() -> str:
+        ask = ["curl", "--silent", "--unix-socket", "admin.sock", "http://envoy/clusters"]
+        said = subprocess.run(ask, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+        return "".join(re.findall("^application::.*::health_flags::(.*)", said, re.MULTILINE))
+
+    healthy = Event()
+    with application(healthy, tmp_path) as port:
+        command = prepared(tmp_path, {"POD_IP": "127.0.0.1", "STATUS_PORT": "0", "PORT": str(port), "CHECK": check})
+        with subprocess.Popen(command, cwd=tmp_path) as running:
+            try:
+                healthy.set()
+                wait_for("healthy application", lambda: flags() == "healthy")
+                healthy.clear()
+                wait_for("failed check", lambda: flags() == "/failed_active_hc")
+            finally:
+                running.kill()

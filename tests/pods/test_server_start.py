@@ -1,0 +1,53 @@
+"""The servers' command, in the shell of Consul's image, with a real Consul."""
+
+import errno
+import json
+import socket
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import httpx
+
+from consul_cluster.agents import SCRIPTS
+from consul_cluster.kubernetes.scripts import shell
+from tests.support.consul import wait_for
+from tests.support.dev_agent import dev_agent, in_background
+from tests.support.scripts import keyring_environment
+
+STAND_IN = "127.0.0.2"
+DENIAL = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "deny"}]}
+
+
+def refuses(*address: str | int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(address) == errno.ECONNREFUSED
+
+
+def test_a_server_that_applies_its_log_early_keeps_the_intentions(tmp_path: Path) -> None:
+    data = tmp_path / "server"
+    with dev_agent(tmp_path, data_dir=str(data), connect={"enabled": True}) as agent:
+
+        def has_virtual_ip() -> bool:
+            """Consul assigns them a moment after its first election."""
+            agent.api.put("config", json=DENIAL | {"Meta": {"at": str(time.time())}}).raise_for_status()
+            return bool(agent.api.get("discovery-chain/db").json()["Chain"]["AutoVirtualIPs"])
+
+        def answer(path: str) -> httpx.Response | None:
+            with suppress(httpx.TransportError):
+                return agent.api.get(path)
+
+        wait_for("virtual IP", has_virtual_ip)
+        (server,) = agent.api.get("operator/raft/configuration").json()["Servers"]
+        agent.process.kill()
+        agent.process.wait()
+        # With this file, the server applies its whole log before its API listens.
+        (data / "raft" / "peers.json").write_text(json.dumps([{"id": server["ID"], "address": server["Address"]}]))
+        url, port = agent.environment["CONSUL_HTTP_ADDR"], agent.api.base_url.port
+        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": url, "FORMED_FILE": "", "PATH": agent.environment["PATH"]}
+        stand_in = {"CONSUL_STAND_IN_ADDR": f"{STAND_IN}:{port}", "CONSUL_STAND_IN_IP": STAND_IN}
+        environment = pod | stand_in | keyring_environment(tmp_path)
+        with in_background(shell(SCRIPTS / "start_server.sh", *agent.process.args[2:]), env=environment):
+            wait_for("leader", lambda: (found := answer("catalog/nodes")) and found.is_success)
+            assert agent.api.get("connect/intentions/exact?source=web&destination=db").json()["Action"] == "deny"
+            wait_for("end of the stand-in", lambda: refuses(STAND_IN, port))

@@ -1,0 +1,100 @@
+"""What consul_cluster.engine and the guard's hooks assume of Pulumi, in small programs on the real engine."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from tests.support.stack import PROJECT_DIR, Stack
+
+START = f"""
+import asyncio, json, sys
+import pulumi
+from pulumi_random import RandomPassword
+sys.path.insert(0, "{PROJECT_DIR / "components"}")
+from consul_cluster.engine.order import Steps, known_after
+from consul_cluster.engine.stack import *
+from consul_cluster.engine.values import *
+
+def say(*values):
+    with open(FILE, "a") as file:
+        print(json.dumps(values, default=lambda unknown: "unknown"), file=file)
+
+def hooked(name, function, *moments):
+    hook = pulumi.ResourceHook(name, function, pulumi.ResourceHookOptions(on_dry_run=True))
+    return pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(**dict.fromkeys(moments, [hook])))
+"""
+
+
+@pytest.fixture
+def stack(tmp_path: Path) -> Stack:
+    project = tmp_path / "project"
+    project.mkdir()
+    runtime = {"name": "python", "options": {"virtualenv": str(PROJECT_DIR / ".venv")}}
+    (project / "Pulumi.yaml").write_text(json.dumps({"name": "contract", "runtime": runtime}))
+    stack = Stack(tmp_path / "stack", project=project)
+    stack.configure({})
+    return stack
+
+
+def run(stack: Stack, program: str, *command: str, fails: bool = False) -> list[list]:
+    """Run a program, by default in an update, and return what it says."""
+    said = stack.folder / "said"
+    said.write_text("")
+    (stack.project / "__main__.py").write_text(f"FILE = '{said}'\n{START}\n{program}")
+    result = stack.pulumi(*command or ("up", "--yes", "--skip-preview"), check=False)
+    assert (result.returncode != 0) is fails, result.stdout + result.stderr
+    return [json.loads(line) for line in said.read_text().splitlines()]
+
+
+def test_a_program_reads_its_whole_configuration_and_its_own_state(stack: Stack) -> None:
+    stack.configure({"plain": {"a": 1}})
+    stack.pulumi("config", "set", "--secret", "hidden", "b")
+    program = """
+config, secrets = stack_config()
+own = {key: value for key, value in config.items() if key.startswith("contract:")}
+say(own, secrets, [outputs["input"] for urn, outputs in read_state().items() if "Stash" in urn])
+pulumi.Stash("a", input={"number": 1})
+"""
+    config = [{"contract:plain": '{"a":1}', "contract:hidden": "b"}, ["contract:hidden"]]
+    assert run(stack, program) == [[*config, []]]
+    assert run(stack, program, "preview") == [[*config, [{"number": 1.0}]]]
+
+
+def test_a_hook_sees_old_new_and_unknown_inputs_and_stops_what_depends_on_it(stack: Stack) -> None:
+    run(stack, 'pulumi.Stash("a", input={"value": pulumi.Output.secret("old")})')
+    program = """
+password = RandomPassword("new", length=8)
+async def refuse(args):
+    old, new = await hook_value(args.old_inputs, "input"), await hook_value(args.new_inputs, "input")
+    say(old, new if pulumi.runtime.is_dry_run() else [*new], await value_of(password.length))
+    raise Exception("refused")
+guard = pulumi.Stash("a", input={"value": password.result}, opts=hooked("guard", refuse, "before_update"))
+pulumi.Stash("later", input=1, opts=pulumi.ResourceOptions(depends_on=[guard]))
+"""
+    assert run(stack, program, "preview", fails=True) == [[{"value": "old"}, {"value": None}, 8]]
+    assert run(stack, program, fails=True) == [[{"value": "old"}, ["value"], 8]]
+    assert "::later" not in stack.state.read_text()
+
+
+def test_known_after_orders_steps_without_a_dependency_in_the_state(stack: Stack) -> None:
+    program = """
+async def note(args):
+    await asyncio.sleep(args.name == "first")
+    say(args.name)
+first = pulumi.Stash("first", input=1, opts=hooked("first", note, "before_create"))
+later = known_after([first], pulumi.Output.from_input(2))
+pulumi.Stash("second", input=later, opts=hooked("second", note, "before_create"))
+"""
+    assert run(stack, program) == [["first"], ["second"]]
+    resources = json.loads(stack.state.read_text())["checkpoint"]["latest"]["resources"]
+    assert [each for each in resources if each.get("dependencies")] == []
+
+
+@pytest.mark.parametrize(("parallel", "depends"), [(1, True), (2, False)])
+def test_a_step_beside_others_depends_on_them_if_pulumi_takes_one_at_a_time(stack, parallel, depends) -> None:
+    program = """
+component = pulumi.ComponentResource("a:b:C", "c")
+say(bool(Steps(component).beside(component).depends_on))
+"""
+    assert run(stack, program, "preview", f"--parallel={parallel}") == [[depends]]

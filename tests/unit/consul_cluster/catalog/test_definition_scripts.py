@@ -1,0 +1,100 @@
+"""The programs that turn a pod's annotations into a service definition."""
+
+import json
+import subprocess
+from typing import Any
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from consul_cluster.catalog.sidecar import sidecar_command
+from tests.support.image import debian_program
+
+POD = {"SERVICE": "web", "POD_IP": "10.0.0.1", "POD_NAME": "a", "POD_NAMESPACE": "b", "PORT": "80"}
+
+NAMES = st.text("abc-0", min_size=1)
+TEXTS = st.text("a1 =,\\\"'`$%&{}ü€", min_size=1).map(str.strip).filter(bool)
+SEPARATORS = st.sampled_from([",", " , ", "\n", "\r\n", "\n\n  "])
+
+
+def definition(role: str = "service", stopping: str = "", **environment: str) -> dict[str, Any]:
+    *_, annotations, program = sidecar_command(role)
+    named = {"role": role, "id": "web-1", "status": "passing", "stopping": stopping}
+    options = [word for name, value in named.items() for word in ("--arg", name, value)]
+    jq, variables = debian_program("jq"), POD | environment
+    pod = subprocess.check_output([*jq, "--null-input", annotations], env=variables)
+    return json.loads(subprocess.check_output([*jq, *options, program], input=pod, env=variables))
+
+
+@given(st.lists(TEXTS), st.dictionaries(NAMES, TEXTS), SEPARATORS)
+def test_tags_and_metadata_arrive_as_written(tags: list[str], meta: dict[str, str], separator: str) -> None:
+    if "," in "".join([*tags, *meta.values()]):
+        separator = "\n"
+    pairs = [f"{key} = {value}" for key, value in meta.items()]
+    found = definition(TAGS=separator.join(["", *tags, ""]), META=separator.join(["", *pairs, ""]))
+    assert (found["Tags"], found["Meta"]) == (tags, meta | {"pod-name": "a", "k8s-namespace": "b"})
+
+
+@pytest.mark.parametrize("end", ["\n", "\r\n", "\n \n"])
+def test_the_end_of_a_yaml_block_keeps_the_commas(end: str) -> None:
+    assert definition(TAGS=f"a, b{end}")["Tags"] == ["a", "b"]
+
+
+@given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS | st.just(",\n"))
+def test_the_first_port_is_the_default(ports: dict[str, int], separator: str) -> None:
+    found = definition(PORT=separator.join(f"{name}={port}" for name, port in ports.items()))
+    first, *others = ({"Name": name, "Port": port} for name, port in ports.items())
+    assert found["Ports"] == [first | {"Default": True}, *others]
+    assert found["Checks"][0]["TCP"] == f"10.0.0.1:{first['Port']}"
+
+
+@pytest.mark.parametrize(("address", "host"), [("10.0.0.1", "10.0.0.1"), ("fd00::1", "[fd00::1]")])
+@pytest.mark.parametrize(
+    ("check", "kind", "target"),
+    [
+        ("", "TCP", "{}:80"),
+        ("tcp:81", "TCP", "{}:81"),
+        ("http", "HTTP", "http://{}:80"),
+        (" /a:b?c=d\n", "HTTP", "http://{}:80/a:b?c=d"),
+        (":81/", "HTTP", "http://{}:81/"),
+        ("https:443/a", "HTTP", "https://{}:443/a"),
+        ("gRPC", "GRPC", "{}:80"),
+        ("grpc:81/shop.Cart", "GRPC", "{}:81/shop.Cart"),
+    ],
+)
+def test_checks(address: str, host: str, check: str, kind: str, target: str) -> None:
+    found = definition(CHECK=check, POD_IP=address)["Checks"][0]
+    assert {key: found[key] for key in found.keys() & {"TCP", "HTTP", "GRPC"}} == {kind: target.format(host)}
+
+
+def test_the_variables_of_a_service_named_mesh_change_nothing() -> None:
+    assert definition(MESH_PORT="tcp://10.0.0.9:80", STATUS_PORT="tcp://10.0.0.9:80") == definition()
+
+
+def in_mesh(**environment: str) -> dict[str, Any]:
+    return definition("mesh", MESH_PORT="20000", STATUS_PORT="20001", **environment)
+
+
+@given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS | st.just(",\n"), st.sampled_from([":", " : "]))
+def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, colon: str) -> None:
+    found = in_mesh(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
+    local = "127.0.0.1"
+    expected = [
+        {"DestinationName": name, "LocalBindAddress": local, "LocalBindPort": port} for name, port in upstreams.items()
+    ]
+    assert found["Connect"]["SidecarService"]["Proxy"] == {"LocalServiceAddress": local, "Upstreams": expected}
+
+
+@pytest.mark.parametrize("mesh", ["true", " True\n", "false"])
+def test_a_pod_in_the_mesh_is_checked_through_its_envoy(mesh: str) -> None:
+    found = in_mesh(MESH=mesh, CHECK="grpc")
+    assert found["Connect"]["SidecarService"]["Proxy"]["Upstreams"] == []
+    assert found["Checks"][0]["HTTP"] == "http://10.0.0.1:20001/health"
+
+
+@pytest.mark.parametrize("pod", [{}, {"PORT": ""}, {"stopping": "soon"}])
+def test_a_pod_without_a_port_or_that_stops_takes_no_calls(pod: dict[str, str]) -> None:
+    found = in_mesh(**pod)
+    for service in (found, found["Connect"]["SidecarService"]):
+        assert ("Takes calls" in [check["Name"] for check in service["Checks"]]) == bool(pod)

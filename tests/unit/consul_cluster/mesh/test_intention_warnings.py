@@ -1,0 +1,112 @@
+"""The preview's warnings about services in intentions that nothing knows, with a fake `kubectl`."""
+
+import json
+import time
+from pathlib import Path
+from typing import Any
+
+import pulumi
+import pytest
+
+from consul_cluster.mesh import intention_warnings
+from consul_cluster.mesh.intention_warnings import annotated_services, unknown_service_warnings
+from consul_cluster.settings import Settings
+from tests.support.graph import development
+from tests.support.scripts import write_program
+from tests.support.settings import DEVELOPMENT, as_config
+
+REGISTERING: dict[str, Any] = {"client_namespaces": ["shop", "blog"], "register_pods": True}
+
+
+def pod(account: str, annotation: str = "consul-cluster/port") -> dict[str, Any]:
+    return {"metadata": {"annotations": {annotation: ""}}, "spec": {"serviceAccountName": account}}
+
+
+@pytest.fixture(autouse=True)
+def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """Return the log of a `kubectl` that finds the services web and orders, in a preview."""
+    items = json.dumps({"items": [pod("web"), pod("orders")]})
+    write_program(tmp_path, "kubectl", f"echo \"$*\" >>{tmp_path}/calls; echo '{items}'")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    monkeypatch.delenv("PULUMI_OPTION_REFRESH", raising=False)
+    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
+    return tmp_path / "calls"
+
+
+def warnings(**changes: Any) -> list[str]:
+    return unknown_service_warnings(development(**changes))
+
+
+def test_pods_and_the_templates_of_workloads_count() -> None:
+    objects = [
+        pod("alone"),
+        {"spec": {"template": pod("deployed", "consul-cluster/mesh")}},
+        {"spec": {"jobTemplate": {"spec": {"template": pod("nightly")}}}},
+        pod("other", "example.com/port"),
+        {"metadata": pod("misplaced")["metadata"], "spec": {"template": {"spec": pod("misplaced")["spec"]}}},
+    ]
+    assert annotated_services(objects) == {"alone", "deployed", "nightly"}
+
+
+def test_kubernetes_is_not_asked_for_what_the_settings_know(calls: Path) -> None:
+    known: dict[str, Any] = {
+        "service_tokens": ["db/2"],
+        "service_logins": ["shop/web"],
+        "access_tokens": {"vault": {"services": {"vault": "write"}}},
+        "config_entries": [{"Kind": "service-resolver", "Name": "virtual"}],
+    }
+    assert warnings(intentions={"db": ["web", "*", "vault-2", "virtual"]}, **known, **REGISTERING) == []
+    assert not calls.exists()
+
+
+def test_without_register_pods_only_the_settings_count(calls: Path) -> None:
+    everything = {"all": {"services": "write"}}
+    assert warnings(intentions={"web": ["wbe"]}, service_tokens=["web"], access_tokens=everything) == [
+        "consul-cluster:intentions.web[0]: no setting knows the service wbe. Did you mean web? Otherwise, add it to "
+        "serviceLogins or serviceTokens"
+    ]
+    assert not calls.exists()
+
+
+def test_annotations_know_services_and_near_matches() -> None:
+    (warning,) = warnings(intentions={"order": ["web"], "web": ["order"]}, **REGISTERING)
+    assert "no annotated pod in clientNamespaces knows the service order. Did you mean orders?" in warning
+
+
+def test_the_search_ends_when_all_are_found(calls: Path) -> None:
+    assert warnings(intentions={"orders": ["web"]}, **REGISTERING) == []
+    assert "blog" not in calls.read_text()
+
+
+@pytest.mark.parametrize(
+    ("program", "reason"),
+    [("echo no context >&2; exit 1", "kubectl failed: no context"), ("exec /bin/sleep 30", "not answer within 1 s")],
+)
+def test_without_a_cluster_there_is_one_warning(
+    calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
+) -> None:
+    write_program(calls.parent, "kubectl", program)
+    monkeypatch.setattr(intention_warnings, "_WAIT_SECONDS", 1)
+    started = time.monotonic()
+    (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
+    assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning
+    assert warning.endswith(reason)
+    assert time.monotonic() - started < 10
+
+
+def test_make_preview_calls_no_cluster(calls: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("PULUMI_OPTION_REFRESH", "false")
+    assert "this preview has no cluster" in warnings(intentions={"db": ["web"]}, **REGISTERING)[0]
+    assert not calls.exists()
+
+
+def test_many_services_do_not_hide_the_preview() -> None:
+    *_, last = found = warnings(intentions={"*": [f"web-{number}" for number in range(50)]})
+    assert (len(found), last) == (11, "consul-cluster: 40 more services in intentions are unknown")
+
+
+@pytest.mark.parametrize("key", ["intentions", "serviceTokens"])
+def test_no_warning_shows_a_secret(key: str) -> None:
+    values = {"intentions": {"*": ["hidden-a"]}, "serviceTokens": ["hidden-b"]}
+    said = str(unknown_service_warnings(Settings.parse(as_config(DEVELOPMENT | values), {key})))
+    assert ("hidden-a" if key == "intentions" else "hidden-b") not in said

@@ -1,0 +1,40 @@
+"""Who may call the pods of the mesh, and at which ports."""
+
+from typing import Any
+
+from consul_cluster.mesh.mesh_objects import mesh_policy
+from consul_cluster.naming import Naming
+from tests.support.graph import declare, development
+
+MESH = {"client_namespaces": ("shop", "bank"), "register_pods": True, "mesh_namespaces": ("shop",)}
+
+
+def callers(**settings: Any) -> dict[int, list[str]]:
+    """Return the namespaces and the networks that may call each port."""
+    spec = mesh_policy(Naming("consul", "home"), development(**MESH, **settings))
+    return {
+        port["port"]: [
+            peer["ip_block"]["cidr"]
+            if "ip_block" in peer
+            else "".join(peer["namespace_selector"]["match_labels"].values())
+            for peer in rule["from_"]
+        ]
+        for rule in spec["ingress"]
+        for port in rule["ports"]
+    }
+
+
+def test_only_envoys_ports_are_open() -> None:
+    assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home"]}
+
+
+def test_gateways_may_call_and_prometheus_may_read() -> None:
+    found = callers(chart_namespace="gateways", monitoring_namespace="metrics", node_addresses=("10.0.0.0/24",))
+    assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "metrics", "10.0.0.0/24"]}
+
+
+def test_the_stack_creates_a_namespace_of_the_mesh_only_if_it_may() -> None:
+    assert declare(development(**MESH)).inputs["Namespace consul-mesh-shop"]["metadata"] == {"name": "shop"}
+    declared = declare(development(**MESH, create_namespace=False))
+    assert declared.of_kind("Namespace") == {}
+    assert declared.inputs["NetworkPolicy consul-mesh-shop"]["metadata"]["namespace"] == "shop"
