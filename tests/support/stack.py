@@ -180,7 +180,7 @@ class Stack:
         self._run("stack", "init", self.name, cwd=self.folder)
 
     def destroy_protected(self) -> None:
-        """Destroy the stack as docs/operations.md describes for production."""
+        """Destroy the stack as docs/operations/teardown.md describes for production."""
         self.pulumi("state", "unprotect", "--all", "--yes")
         self.pulumi("destroy", "--yes", "--skip-preview")
 

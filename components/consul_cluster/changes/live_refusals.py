@@ -7,7 +7,8 @@ from consul_cluster.changes.refusals import Refusal
 _LOST_STATE = Refusal(
     "the first `pulumi up` of a stack, if the namespace already has a cluster of the same name",
     "the running agents would get new keys and tokens, and could not talk to each other",
-    "Choose another namespace; or, if the stack's state is lost, recover it: docs/operations.md, Recover a lost state",
+    "Choose another namespace; or, if the stack's state is lost, recover it: "
+    "docs/operations/recover.md, Recover a lost state",
 )
 
 _USED_NAMESPACE = Refusal(
@@ -15,7 +16,7 @@ _USED_NAMESPACE = Refusal(
     "the stack would deny the connections of all other pods there, and `pulumi destroy` of a development stack would "
     "delete the namespace with everything in it",
     "Choose another namespace; or set createNamespace to false to share this one: docs/platform.md; or, if the stack's "
-    "state is lost, recover it: docs/operations.md",
+    "state is lost, recover it: docs/operations/recover.md",
 )
 _MISSING_NAMESPACE = Refusal(
     "any change, if Kubernetes no longer has the namespace of a cluster that was healthy",

@@ -18,8 +18,8 @@ from consul_cluster.settings.problems import HIDDEN
 
 _NEW_CLUSTER = (
     "Set it back; or create a second stack with the new value in another namespace, move the data there with a "
-    "snapshot (consul-cluster snapshot, docs/operations.md), then the programs that use the cluster, and destroy this "
-    "stack"
+    "snapshot (consul-cluster snapshot, docs/operations/restore.md), then the programs that use the cluster, and "
+    "destroy this stack"
 )
 
 
@@ -110,7 +110,7 @@ def _fixed_settings() -> Iterator[Refusal]:
     for reason, keys in by_reason.items():
         listed = ", ".join(f"`{key}`" for key in keys)
         yield Refusal(
-            listed, reason, "Set it back, or move to a second stack: docs/operations.md", partial(_fixed, keys)
+            listed, reason, "Set it back, or move to a second stack: docs/operations/restore.md", partial(_fixed, keys)
         )
 
 
@@ -247,8 +247,8 @@ _SKIPPED_CHANGE = "a first number that the previous list does not have, or a lis
 _ONE_STEP = "Change it one step at a time: [1], [1, 2], [2, 1], [2]; or run consul-cluster rotate"
 _TOKEN_KEYS = ", ".join(f"`{setting}`" for setting in TOKEN_SETTINGS)
 _CA_KEY = "a CA's private key, or the subject of your own CA"
-_ROTATE_CA = "rotate the CA, to a new number in caKeys: docs/operations.md"
-_ROTATE = "rotate it: docs/operations.md"
+_ROTATE_CA = "rotate the CA, to a new number in caKeys: docs/operations/rotate.md"
+_ROTATE = "rotate it: docs/operations/rotate.md"
 
 REFUSALS = (
     Refusal(
@@ -269,7 +269,7 @@ REFUSALS = (
         "`storageNodes`: another node at a position that a server has used",
         "the server of that volume would start without its data",
         "Set it back, and add nodes at the end only. If a node is gone for good, replace it with a new node of the "
-        "same name. If it never existed, remove its server first: docs/operations.md, Take nodes out",
+        "same name. If it never existed, remove its server first: docs/operations/scale.md, Take nodes out",
         _moved_volumes,
     ),
     Refusal(
@@ -293,7 +293,7 @@ REFUSALS = (
     Refusal(
         "`environment` from production to development",
         "the keys, the volumes and the namespace of a production cluster would lose their protection against deletion",
-        "Set it back; to tear down a production cluster, see docs/operations.md",
+        "Set it back; to tear down a production cluster, see docs/operations/teardown.md",
         partial(_value, "environment", "production", "development"),
     ),
     # A server without ACLs calls the others without a token. Enabling ACLs has no such effect.
@@ -343,7 +343,7 @@ REFUSALS = (
         "`image`: an older version of Consul than the one that runs",
         "an older version may not be able to read the data",
         "Set it back; or use the older version in a second stack, with a snapshot from before the upgrade: "
-        "docs/operations.md",
+        "docs/operations/upgrade.md",
         partial(_version, older=True),
     ),
     Refusal(

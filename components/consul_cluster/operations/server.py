@@ -87,7 +87,9 @@ class Server:
         for peer in self.call("operator/raft/configuration")["Servers"]:
             if peer["Leader"]:
                 return replace(self, pod=peer["Node"])
-        raise OperationError("No server leads. Wait for an election, or see docs/operations.md, Replace a lost node")
+        raise OperationError(
+            "No server leads. Wait for an election, or see docs/operations/recover.md, Replace a lost node"
+        )
 
     def clients(self) -> list[str]:
         """Return the names of the clients' pods."""

@@ -159,7 +159,7 @@ def _update(target: Target, before: Step, step: Step) -> RecordedCluster:
         keys = ", ".join(f"{PROJECT}:{setting}" for setting in ignored)
         raise OperationError(
             f"pulumi up did not change the keys: the program of this stack does not read the setting {keys}. "
-            "Change the value in the program, one step at a time (docs/operations.md)"
+            "Change the value in the program, one step at a time (docs/operations/rotate.md)"
         )
     return cluster
 

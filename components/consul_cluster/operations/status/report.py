@@ -193,7 +193,10 @@ def _problems_of_agents(declared: Collection[str], agents: Sequence[Agent]) -> I
         elif agent.version is None:
             yield f"{agent.name} does not answer"
         if (agent.disk_used_percent or 0) >= FULL_DISK_PERCENT:
-            yield f"The disk of {agent.name} is {agent.disk_used_percent} % full: docs/operations.md, Enlarge the disks"
+            yield (
+                f"The disk of {agent.name} is {agent.disk_used_percent} % full: "
+                "docs/operations/scale.md, Enlarge the disks"
+            )
     versions = sorted({agent.version for agent in agents if agent.version})
     if len(versions) > 1:
         yield f"The agents run different versions: {', '.join(versions)}. If no update is running, run pulumi up"
