@@ -1,0 +1,35 @@
+"""The end-to-end test of the tutorial runs every block of the page, and notices a step that goes wrong."""
+
+from pathlib import Path
+
+import pytest
+
+from tests.support.environment import clean_environment
+from tests.support.tutorial import PAGE, Step, follow, steps
+
+
+def test_every_block_belongs_to_a_numbered_step() -> None:
+    found = steps()
+    assert [step.heading.partition(". ")[0] for step in found] == [str(index + 1) for index in range(len(found))]
+    assert PAGE.read_text().count("```") == 4 * len(found)
+    assert all(step.expected for step in found)
+
+
+def test_the_steps_share_a_shell(tmp_path: Path) -> None:
+    first = Step("1. Set", "name=web\necho other; echo '  a   (1)  b' >&2\n", ["a (…) b"])
+    follow([first, Step("2. Use", "echo $name\n", ["web"])], tmp_path, clean_environment(), tmp_path)
+
+
+@pytest.mark.parametrize(
+    ("commands", "message"),
+    [
+        ("echo a; echo b; false\n", "1. First: a command failed"),
+        ("echo b; echo a\n", r"1. First: not printed: \['b'\]"),
+        ("echo a; echo bc\n", r"1. First: not printed: \['b'\]"),
+        ("echo a; echo b; exit\n", "ended early"),
+    ],
+)
+def test_a_step_that_goes_wrong_fails(tmp_path: Path, commands: str, message: str) -> None:
+    both = [Step("1. First", commands, ["a", "b"]), Step("2. Second", "echo b\n", ["b"])]
+    with pytest.raises(AssertionError, match=message):
+        follow(both, tmp_path, clean_environment(), tmp_path)
