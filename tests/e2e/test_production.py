@@ -103,7 +103,7 @@ def test_a_snapshot_moves_all_data_to_another_cluster(
 
 @contextmanager
 def forwarded(stack: Stack, namespace: str) -> Generator[int]:
-    """Forward a free port of the loopback to the UI's Service, as in the README, and yield the port."""
+    """Forward a free port of the loopback to the UI's Service, as in the manual, and yield the port."""
     command = [str(toolchain.binary("kubectl")), "--kubeconfig", str(stack.kubeconfig), "--namespace", namespace]
     forwarding = subprocess.Popen(
         [*command, "port-forward", "service/consul-ui", ":8501"], stdout=subprocess.PIPE, text=True

@@ -18,7 +18,7 @@ from tools.bench.figures import Figure
 PAGES = sorted(PROJECT_DIR / name for name in working_tree("*.md"))
 README = (PROJECT_DIR / "README.md").read_text()
 
-MOST_LINES_OF_README = 200
+MOST_LINES_OF_README = 100
 
 
 def name_of(page: Path) -> str:
@@ -59,9 +59,21 @@ def test_the_readme_is_short() -> None:
     assert len(README.splitlines()) <= MOST_LINES_OF_README
 
 
+def test_the_readmes_figures_are_those_of_their_pages() -> None:
+    figures = re.findall(r"\| \[(.*?)\]\(([^)#]+)", README.partition("\n## Figures\n")[2].partition("\n## ")[0])
+    assert figures
+    assert [figure for figure, page in figures if f" {figure}" not in (PROJECT_DIR / page).read_text()] == []
+
+
+def test_the_index_lists_every_page() -> None:
+    docs = PROJECT_DIR / "docs"
+    listed = {docs / link for link in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text())}
+    assert {*docs.glob("*.md"), *docs.glob("operations/*.md")} - listed == {docs / "README.md"}
+
+
 def test_the_example_settings_are_valid() -> None:
-    section = README.partition("\n## Your own cluster\n")[2].partition("\n## ")[0]
-    (block,) = re.findall(r"```yaml\n(.*?)```", section, re.DOTALL)
+    page = (PROJECT_DIR / "docs" / "own-cluster.md").read_text()
+    (block,) = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     config = yaml.safe_load(block)["config"]
     settings = {key.removeprefix("consul-cluster:"): value for key, value in config.items()}
     assert Settings.model_validate_json(json.dumps(settings)).storage_class

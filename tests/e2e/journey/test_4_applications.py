@@ -21,8 +21,8 @@ from tests.support.stack import PROJECT_DIR
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 
 
-def test_the_application_of_the_readme_is_gone_before_it_stops(apps: Consul, consul: Consul) -> None:
-    (file,) = re.findall(r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "README.md").read_text())
+def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, consul: Consul) -> None:
+    (file,) = re.findall(r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "docs" / "applications.md").read_text())
     apps.kubectl("apply", "--filename", str(PROJECT_DIR / file))
     try:
         wait_for("two instances", lambda: len(instances(consul, "web")) == 2)
