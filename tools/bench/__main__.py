@@ -41,8 +41,8 @@ def main(
 
 
 def table(figures: list[Figure]) -> Table:
-    """Return a table with a row for each figure: its median, the median of the comparison, their ratio and the goal."""
-    result = Table("what", "median", "against", "median", "ratio", "aim", box=MARKDOWN)
+    """Return a table with a row for each figure: its result, that of the comparison, their ratio and the aim."""
+    result = Table("what", "result", "against", "its result", "ratio", "aim", box=MARKDOWN)
     for figure in figures:
         result.add_row(*figure.row())
     return result

@@ -40,7 +40,7 @@ def _measure(
     consul = Consul(cluster.kubeconfig, settings["namespace"])
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.15")
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
-    again = Figure(f"{name}: up with nothing to change", "preview", "≤ 1.2")
+    again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
     rolled = Figure(f"{name}: rolling update", aim="≤ 40 s")
     destroy = Figure(f"{name}: destroy")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
