@@ -12,7 +12,7 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 @pytest.mark.timeout(1500)
 def test_the_tutorial_works_in_a_new_checkout(tmp_path: Path) -> None:
-    checkout, state = tmp_path / "checkout", tmp_path / "devcluster"
+    checkout, state = tmp_path / "checkout", tmp_path / "k8s"  # short, because it will hold Unix sockets
     copy_working_tree(checkout)
     # The user's own cluster has the default name, which the page's `make down` would delete.
     environment = clean_environment() | {"DEVCLUSTER_NAME": "tutorial", "DEVCLUSTER_STATE": str(state)}
