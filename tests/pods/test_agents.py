@@ -9,6 +9,7 @@ from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.loopback_cluster import SERVERS, LoopbackCluster, loopback_cluster
+from tests.support.scripts import write_program
 
 
 @pytest.fixture(scope="module")
@@ -52,15 +53,22 @@ def test_a_follower_stops_at_once_and_a_leader_hands_over(cluster):
     assert cluster.leader() != leader
 
 
-def test_a_leader_that_gets_sigterm_hands_over_and_stays_for_a_moment(cluster):
-    while (leader := cluster.leader()) == "consul-0":
-        hook(cluster, leader, "stop.sh", "120", "10")
-    process, started = cluster.processes[leader], time.monotonic()
+@pytest.mark.parametrize("leads", [True, False])
+def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(cluster, tmp_path, leads):
+    # consul-0 stands for the Service of all servers.
+    wait_for(
+        "another leader",
+        lambda: hook(cluster, "consul-0", "stop.sh", "120", "10") == 0 and cluster.leader() != "consul-0",
+    )
+    server, calls = cluster.leader() if leads else follower(cluster), tmp_path / "calls"
+    write_program(cluster.folder, "curl", f'echo "$*" >>{calls}; exec {cluster.folder}/image/curl "$@"')
+    process, started = cluster.processes[server], time.monotonic()
     process.terminate()
     process.wait(timeout=30)
     assert time.monotonic() - started > 2
-    assert "heartbeat timeout reached" not in log(cluster, "consul-0").partition("bootstrap")[2][-200:]
-    cluster.start(leader)
+    assert ("/TransferLeader" in calls.read_text()) is leads
+    cluster.start(server)
+    wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
 
 
 def test_a_server_without_data_waits_for_its_name_and_stops_when_it_is_told_to(cluster):

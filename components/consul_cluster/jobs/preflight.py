@@ -56,7 +56,7 @@ def create_preflight(
         in_sequence(SCRIPTS / "check_image.sh", SCRIPTS / "preflight.sh"),
         {
             "IMAGE": settings.image,
-            "PROGRAMS": " ".join([*IMAGE_PROGRAMS, *(["getent"] if settings.cluster_dns == "coredns" else [])]),
+            "PROGRAMS": " ".join(IMAGE_PROGRAMS),
             "CONFIG_DIR": CONFIG_DIR,
             "SERVER_SERVICE": naming.host(naming.name),
             "HTTPS_PORT": str(HTTPS_PORT),

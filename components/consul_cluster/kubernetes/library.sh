@@ -1,6 +1,7 @@
 # The library of the programs that run in pods. A pod gets only the paragraphs that its program uses: scripts.py.
 # As for the command `consul`, $CONSUL_HTTP_ADDR, $CONSUL_CACERT and $CONSUL_HTTP_TOKEN_FILE say how to call Consul.
 # Secrets go through pipes, because every process on the node can read the arguments of a program.
+# shellcheck disable=SC2034,SC2030,SC2031 # A program uses only some constants. `with_token` is meant to be a subshell.
 
 now() { date +%s; }
 

@@ -33,7 +33,7 @@ IMAGE_PROGRAMS = [
     "uniq",
     "wc",
 ]
-"""What the programs need of Consul's image, besides a shell. Those for `clusterDns` also need getent."""
+"""What the programs need of Consul's image, besides a shell. corefile.sh itself checks for getent."""
 
 _INCLUDE = ". library.sh\n"
 

@@ -46,7 +46,7 @@ transfer_leadership() {
 main() {
     local agent code stopping=''
     wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
-docs/operations.md, Replace a lost node." may_start
+docs/operations/recover.md, Replace a lost node." may_start
     copy_keyring || return
     start_stand_in
     CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &

@@ -4,7 +4,7 @@
 #   $4, $5  envoy_files.jq and Envoy's bootstrap, except for a `service`
 #   POD_NAME, POD_NAMESPACE, POD_UID, SERVICE, PORT  the pod, its ServiceAccount, and its annotation
 #   CLIENT_URL  a name and the port of the clients
-#   CONFIG_PATH  the ConfigMap with their addresses and CAs, in Kubernetes' API
+#   CONFIG_PATH, ACCOUNT_DIR  the ConfigMap with their addresses and CAs in Kubernetes' API, and the pod's access to it
 #   CONFIG_DIR  the files of that ConfigMap: a gateway is in the cluster's namespace, and also has its token in a file
 # Secrets are only in files of the working directory.
 set -u

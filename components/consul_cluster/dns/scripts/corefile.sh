@@ -89,7 +89,10 @@ main() {
     local found
     case $1 in
     keep) keep ;;
-    resolve) retry "$TIMEOUT" "consul.service.$DOMAIN does not resolve" resolves && echo "consul.service.$DOMAIN resolves" ;;
+    resolve)
+        command -v getent >/dev/null || give_up "The setting image lacks the program getent. Add it, or set clusterDns to manual"
+        retry "$TIMEOUT" "consul.service.$DOMAIN does not resolve" resolves && echo "consul.service.$DOMAIN resolves"
+        ;;
     zone)
         found=$(retry "$TIMEOUT" "Cannot read CoreDNS's ConfigMaps in kube-system" read_corefile) || return
         holds "$found" '.taken or .text != .others | not' || give_up "$TAKEN"

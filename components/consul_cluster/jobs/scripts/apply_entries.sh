@@ -121,7 +121,6 @@ apply_entries() {
 }
 
 main() {
-    set -f
     work=$(mktemp -d) || return
     trap 'rm -r "$work"' EXIT
     retry "$ENTRIES_TIMEOUT" "The config entries are not in place" apply_entries "$work" && echo "The config entries are in place"

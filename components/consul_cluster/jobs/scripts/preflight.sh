@@ -129,7 +129,7 @@ check_keys() {
         echo "allowDegraded is true, so the update goes on."
     elif found=$(unready_keys "$counts" | grep .); then
         fail "The members are not ready for the gossip keys of the setting gossipKeys. Their keys have not changed." "$found" \
-            "If gossipKeys has changed, set it back and run pulumi up. See docs/operations.md, Rotate the gossip key."
+            "If gossipKeys has changed, set it back and run pulumi up. See docs/operations/rotate.md, Rotate the gossip key."
     fi
 }
 
@@ -231,7 +231,7 @@ go_on() {
 }
 
 update() {
-    local started deadline seen found quiet=0 repairs=0
+    local started time deadline seen found quiet=0 repairs=0
     [ "$STARTS_OVER" = false ] || { echo "The cluster was never healthy. It starts over, with new volumes."; return; }
     started=$(now) deadline=$((started + TIMEOUT))
     while :; do
@@ -240,6 +240,7 @@ update() {
         found=$(unready_servers "$seen") || fail "The servers could not be compared with the declaration"
         if [ -z "$found" ]; then quiet=$((quiet + 1)); else quiet=0; fi
         if restarts_first "$found"; then repairs=$((repairs + 1)); else repairs=0; fi
+        time=$(now)
         # In a rolling update, all servers can look healthy for a second between two restarts, so require three looks in a row; but
         # one is enough if no server has a pod. A look that reached no server says nothing: a new pod's network may need some seconds.
         if [ "$quiet" = 3 ] || ! echo "$seen" | grep -qv ' none$'; then
@@ -247,13 +248,13 @@ update() {
         elif [ "$repairs" = 3 ]; then
             printf '%s\n' "The update goes on, because no other server restarts before this one votes:" "$found"
             break
-        elif [ "$found" ] && [ "$ALLOW_DEGRADED" = true ] && { use_member "$seen" || [ "$(now)" -ge "$deadline" ]; }; then
+        elif [ "$found" ] && [ "$ALLOW_DEGRADED" = true ] && { use_member "$seen" || [ "$time" -ge "$deadline" ]; }; then
             printf '%s\n' "allowDegraded is true, so the update goes on although not every server is a healthy voter:" "$found"
             break
-        elif expired "$found" && [ "$(now)" -lt $((started + RELOAD_TIMEOUT)) ]; then
+        elif expired "$found" && [ "$time" -lt $((started + RELOAD_TIMEOUT)) ]; then
             # This update has renewed the certificates. After the servers have reloaded them, they get $TIMEOUT s to recover.
-            deadline=$(($(now) + TIMEOUT))
-        elif [ "$found" ] && [ "$(now)" -ge "$deadline" ]; then
+            deadline=$((time + TIMEOUT))
+        elif [ "$found" ] && [ "$time" -ge "$deadline" ]; then
             refuse_servers "$found"
         fi
         sleep 1

@@ -16,9 +16,9 @@ def members(monkeypatch: pytest.MonkeyPatch) -> Stack:
     members = stack("gossipKeys", monkeypatch)
 
     def answer(_server: Server, script: str) -> str:
-        assert "look_at_keys" in script
+        assert "key_counts" in script
         (key,) = members.confirmed["gossipKeys"]
-        return members.answer or f"accepted fp{key:.0f} 6\nprimary fp{key:.0f} 6\nmembers 6\n"
+        return members.answer or f"fp{key:.0f} 6 6 6\n"
 
     monkeypatch.setattr(Server, "run", answer)
     return members
@@ -53,12 +53,7 @@ def test_a_program_that_does_not_use_the_setting_is_told_so(members: Stack) -> N
 
 @pytest.mark.parametrize(
     "answer",
-    [
-        "accepted fp2 6\nprimary fp2 5\nprimary fp1 1\nmembers 6",
-        "accepted fp1 6\naccepted fp2 6\nprimary fp2 6\nmembers 6",
-        "accepted fp1 6\nprimary fp1 6\nmembers 6",
-        "accepted fp2 5\nprimary fp2 5\nmembers 5",
-    ],
+    ["fp2 6 6 5\nfp1 6 6 1", "fp1 6 6 0\nfp2 6 6 6", "fp1 6 6 6", "fp2 5 5 5"],
 )
 def test_members_with_another_key_are_no_proof(members: Stack, answer: str) -> None:
     members.answer = answer

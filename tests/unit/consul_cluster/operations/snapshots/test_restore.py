@@ -87,7 +87,7 @@ class FakeServer(Server):
             self.actions.append("restore")
         if script == "kill 1":
             self.actions.append(f"restart {self.pod}")
-        if arguments == ("make_all",):
+        if arguments == ("sh", "-c", "make_all"):
             self.actions.append(f"create tokens in {self.pod}")
         if "autopilot set-config" in script:
             self.actions.append(f"min-quorum {arguments[0]}")
@@ -184,7 +184,7 @@ def test_only_refused_config_entries_let_the_restore_go_on(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], status: int, warns: bool | None
 ) -> None:
     def in_shell(_: FakeServer, script: str, *__: str) -> str:
-        return run(["sh", "-ec", script, "sh", f"echo the reason; exit {status}"])
+        return run(["sh", "-ec", script, "sh", "sh", "-c", f"echo the reason; exit {status}"])
 
     with own_tokens(FakeServer(), CLUSTER) as create:
         monkeypatch.setattr(FakeServer, "run", in_shell)

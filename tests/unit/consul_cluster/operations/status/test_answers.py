@@ -36,14 +36,14 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
     """Return what the pods print, by name; a pod that is missing here does not answer."""
     printed = {"consul-0": "\n".join(LINES), "consul-2": "\n".join(LINES)}
 
-    def run(server: Server, script: str, *_arguments: str) -> str:
+    def run(server: Server, script: str, *arguments: str) -> str:
         if server.pod not in printed:
             raise OperationError(f"{server.pod} does not answer")
         if script == CA_CERTIFICATES:
             return "CA"
-        if "unready_servers" in script:
+        if arguments == ("servers",):
             return "consul-1 is not a healthy voter\n"
-        return "" if "look_at_keys" in script else printed[server.pod]
+        return "" if arguments == ("keys",) else printed[server.pod]
 
     def call(_server: Server, path: str) -> Any:
         return {"Servers": []} if "raft" in path else []
