@@ -1,13 +1,20 @@
 """The commands, probes and hooks of the agents, in a real cluster."""
 
+import os
+import shlex
 import shutil
+import signal
+import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor, wait
+from pathlib import Path
 
 import pytest
 
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
+from tests.support.image import debian_program
 from tests.support.loopback_cluster import SERVERS, LoopbackCluster, loopback_cluster
 from tests.support.scripts import write_program
 
@@ -38,7 +45,7 @@ def log(cluster: LoopbackCluster, name: str) -> str:
 
 
 def test_a_server_has_started_when_raft_lists_its_id_as_a_voter(cluster):
-    voter = cluster.folder / "consul-1/data/voter"
+    voter = cluster.folder / "consul-1/data/raft/voter"
     assert hook(cluster, "consul-1", "vote.sh", NODE_ID_FILE=cluster.pod("consul-2")["NODE_ID_FILE"]) == 1
     assert not voter.exists()
     assert hook(cluster, "consul-1", "vote.sh") == 0
@@ -61,7 +68,8 @@ def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(clus
         lambda: hook(cluster, "consul-0", "stop.sh", "120", "10") == 0 and cluster.leader() != "consul-0",
     )
     server, calls = cluster.leader() if leads else follower(cluster), tmp_path / "calls"
-    write_program(cluster.folder, "curl", f'echo "$*" >>{calls}; exec {cluster.folder}/image/curl "$@"')
+    curl = shlex.join(debian_program("curl"))
+    write_program(cluster.folder / "image", "curl", f'echo "$*" >>{calls}; exec {curl} "$@"')
     process, started = cluster.processes[server], time.monotonic()
     process.terminate()
     process.wait(timeout=30)
@@ -69,6 +77,34 @@ def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(clus
     assert ("/TransferLeader" in calls.read_text()) is leads
     cluster.start(server)
     wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
+
+
+def test_an_agent_that_does_not_end_is_killed_unless_it_writes_a_snapshot(cluster):
+    server = follower(cluster)
+    process, part = cluster.processes[server], cluster.folder / server / "data/raft/snapshots/1-2-3.tmp"
+    children = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
+    (agent,) = (child for child in children if b"-config-file" in Path(f"/proc/{child}/cmdline").read_bytes())
+    os.kill(int(agent), signal.SIGSTOP)
+    part.mkdir()
+    process.terminate()
+    with pytest.raises(subprocess.TimeoutExpired):
+        process.wait(timeout=6)
+    part.rmdir()
+    process.terminate()
+    assert process.wait(timeout=15) == 128 + signal.SIGKILL
+    cluster.start(server)
+    wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
+
+
+def test_the_last_server_does_not_wait_for_an_election(tmp_path):
+    with loopback_cluster(tmp_path) as cluster, ThreadPoolExecutor() as pool:
+        last = cluster.leader()
+        first, second = (server for server in SERVERS if server != last)
+        cluster.kill(first)
+        stopping = pool.submit(hook, cluster, last, "stop.sh", "3000", "3000")
+        assert not wait([stopping], timeout=2).done
+        cluster.kill(second)
+        assert stopping.result(timeout=20) == 0
 
 
 def test_a_server_without_data_waits_for_its_name_and_stops_when_it_is_told_to(cluster):

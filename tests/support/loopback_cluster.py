@@ -109,7 +109,7 @@ class LoopbackCluster:
             "MANAGEMENT_TOKEN_FILE": str(self.folder / "management/token"),
             "AGENT_KEYRING": str(own / "data/serf/local.keyring"),
             "NODE_ID_FILE": str(own / "data/node-id"),
-            "VOTER_FILE": str(own / "data/voter"),
+            "VOTER_FILE": str(own / "data/raft/voter"),
             "FORMED_FILE": str(self.folder / "formed"),
         }
 

@@ -9,8 +9,10 @@ set -u
 . library.sh
 
 as_manager() { with_token "${MANAGEMENT_TOKEN_FILE-}" "$@" 2>/dev/null; }
-has_leader() { holds "$(with_token '' request "$CONSUL_SERVERS_URL/v1/status/leader" --max-time 3 2>/dev/null)" '. != ""'; }
 listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
+
+# `has_leader SECONDS`: succeed if a server names a leader within this time.
+has_leader() { holds "$(with_token '' request "$CONSUL_SERVERS_URL/v1/status/leader" --max-time "$1" 2>/dev/null)" '. != ""'; }
 
 # A server without data has a new ID. The catalog accepts it only after gossip has found the old server dead.
 name_is_taken() {
@@ -20,7 +22,7 @@ name_is_taken() {
 
 # Raft lets a server without data vote for any other (requestVote in hashicorp/raft's raft.go), also for one that lacks
 # acknowledged writes.
-may_start() { [ ! -e "$FORMED_FILE" ] || [ -e "$VOTER_FILE" ] || { has_leader && ! name_is_taken; }; }
+may_start() { [ ! -e "$FORMED_FILE" ] || [ -e "$VOTER_FILE" ] || { has_leader 3 && ! name_is_taken; }; }
 
 # Run an empty agent until the server's own API answers: agents/README.md, The stand-in.
 start_stand_in() {
@@ -43,6 +45,14 @@ transfer_leadership() {
         send POST operator/raft/transfer-leader '' --max-time 1
 }
 
+# `stop_agent PROCESS`: Raft waits up to 10 s for its calls of pods that are gone, although its log is on the disk. So kill the agent
+# after a second, unless it writes a snapshot: nobody would delete the part.
+stop_agent() {
+    kill "$1"
+    sleep 1
+    stat "${VOTER_FILE%/*}"/snapshots/*.tmp >/dev/null 2>&1 || kill -9 "$1" 2>/dev/null
+}
+
 main() {
     local agent code stopping=''
     wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
@@ -52,12 +62,12 @@ docs/operations/recover.md, Replace a lost node." may_start
     CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &
     agent=$!
     # A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
-    trap '! as_manager leads 1 || as_manager transfer_leadership; kill "$agent"; stopping=yes' TERM INT
+    trap '! as_manager leads 1 || as_manager transfer_leadership; stop_agent "$agent" & stopping=yes' TERM INT
     trap 'kill -HUP "$agent"' HUP
     # A signal ends `wait`, although the agent still runs.
     while wait "$agent"; code=$?; kill -0 "$agent" 2>/dev/null; do :; done
     # Refuse connections for a moment, so that a leader calls less often when the pod's network goes.
-    [ -z "$stopping" ] || ! has_leader || sleep 2
+    [ -z "$stopping" ] || ! has_leader 1 || sleep 2
     return "$code"
 }
 

@@ -235,6 +235,8 @@ update() {
     [ "$STARTS_OVER" = false ] || { echo "The cluster was never healthy. It starts over, with new volumes."; return; }
     started=$(now) deadline=$((started + TIMEOUT))
     while :; do
+        # A look begins every second.
+        sleep 1 &
         seen=$(look_at_all)
         ! use_member "$seen" || [ -z "${MANAGEMENT_DIR-}" ] || choose_management_token 2>/dev/null
         found=$(unready_servers "$seen") || fail "The servers could not be compared with the declaration"
@@ -257,7 +259,7 @@ update() {
         elif [ "$found" ] && [ "$time" -ge "$deadline" ]; then
             refuse_servers "$found"
         fi
-        sleep 1
+        wait
     done
     go_on "$seen" "$repairs"
     echo "The servers may be updated"

@@ -1,4 +1,4 @@
-"""The servers' preStop script, with a fake `consul` that logs its arguments, and a clock that takes no time."""
+"""The servers' preStop script, with a fake Consul that logs the changes, and a clock that takes no time."""
 
 from collections.abc import Collection
 from pathlib import Path
@@ -12,7 +12,7 @@ from tests.support.autopilot import autopilot_server, autopilot_state, fake_curl
 from tests.support.image import run_in_image
 from tests.support.scripts import fake_clock, write_program
 
-TRANSFER = "management operator raft transfer-leader"
+TRANSFER = "transfer"
 
 
 def stop(
@@ -48,9 +48,11 @@ def run(
     api = {
         "*/autopilot/state": f"{elected} || exit 22; {autopilot_state(f'cat {folder}/state')}",
         "*/agent/self": f"""echo '{{"Stats": {{"consul": {{"leader": "{str(leads).lower()}"}}}}}}'""",
+        "*/transfer-leader": f"echo {TRANSFER} >> {folder}/calls; {transfer or ':'}",
+        "*/status/leader": f"""{elected} && echo '"10.0.0.1:8300"' || echo '\"\"' """,
     }
     fake_curl(folder, api, answers)
-    write_program(folder, "consul", f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls; {transfer}')
+    write_program(folder, "consul", f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls')
     for name in ("calls", "ticks", "management"):
         (folder / name).touch()
     fake_clock(folder)
@@ -129,6 +131,13 @@ def test_the_wait_for_an_election_begins_with_the_last_answer(tmp_path: Path) ->
     servers = [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)]
     write_state(tmp_path, servers)
     assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ]") == ([], 16)
+
+
+@pytest.mark.parametrize(("gone", "seconds"), [("2", 10), ("[12]", 1)], ids=["one", "two"])
+def test_a_server_waits_for_an_election_only_while_a_majority_answers(tmp_path: Path, gone: str, seconds: int) -> None:
+    write_state(tmp_path, [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)])
+    answers, elected = f"case $name in consul-{gone}) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
+    assert run(tmp_path, 0, False, answers=answers, elected=elected) == ([], seconds)
 
 
 def test_a_leader_that_autopilot_does_not_know_yet_hands_over(tmp_path: Path) -> None:

@@ -227,7 +227,7 @@ def test_servers_with_expired_certificates_get_time_to_read_new_ones(tmp_path: P
     code, said, calls = run(tmp_path, 3, pause=0)
     assert (code, calls) == (1, [])
     assert "certificate has expired" in said
-    assert len((tmp_path / "ticks").read_text()) > 100 + 20
+    assert len((tmp_path / "ticks").read_text()) == 100 + 20
 
 
 def test_servers_that_do_not_answer_may_be_updated_if_allowed(tmp_path: Path) -> None:
