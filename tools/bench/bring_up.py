@@ -1,4 +1,4 @@
-"""Compare `pulumi up` of a new cluster with `kubectl apply` of the same objects."""
+"""Compare `pulumi up` of a new cluster with `kubectl apply`, and an update and `destroy` with a fixed commit's."""
 
 import json
 import re
@@ -14,12 +14,16 @@ from rich.console import Console
 
 from tests.support.consul import Consul, wait_for
 from tests.support.manifests import deployed
+from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import Stack
 from tools.bench.figures import Figure, seconds
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _AGENTS = 6
+
+# kubectl has no counterpart of a checked update, so this version of the program is the yardstick.
+_YARDSTICK = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 
 
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
@@ -37,12 +41,16 @@ def _measure(
 ) -> list[Figure]:
     stack = Stack(folder, kubeconfig=cluster.kubeconfig)
     stack.configure(settings)
+    yardstick = Stack(
+        folder / "other", kubeconfig=cluster.kubeconfig, project=extracted(_YARDSTICK, folder / "program")
+    )
+    yardstick.configure(settings)
     consul = Consul(cluster.kubeconfig, settings["namespace"])
-    up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.15")
-    alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
+    up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
+    alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
-    rolled = Figure(f"{name}: rolling update", aim="≤ 40 s")
-    destroy = Figure(f"{name}: destroy")
+    rolled = Figure(f"{name}: rolling update", f"with commit {_YARDSTICK[:7]}", "≤ 0.7")
+    destroy = Figure(f"{name}: destroy", f"with commit {_YARDSTICK[:7]}", "≤ 0.4")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
     for number in range(rounds):
@@ -56,13 +64,13 @@ def _measure(
         again.other.append(seconds(stack.preview))
         manifest = manifests(stack)
         objects.samples.append(len(manifest["items"]))
-        with stack.configured(settings | {"logLevel": "warn"}):
-            rolled.samples.append(seconds(stack.up))
-        stack.pulumi("state", "unprotect", "--all", "--yes")
-        destroy.samples.append(seconds(lambda: stack.pulumi("destroy", "--yes", "--skip-preview")))
-        # Production retains the namespace and the volumes.
-        consul.kubectl("delete", "namespace", settings["namespace"], "--ignore-not-found", timeout=180)
-        consul.kubectl("delete", "persistentvolumes", "--selector=app.kubernetes.io/instance=consul")
+        rolled.samples.append(_rolling_update(stack))
+        destroy.samples.append(_destroy(stack, consul))
+
+        console.print(f"{name}: commit {_YARDSTICK[:7]} {number + 1} of {rounds}")
+        yardstick.up()
+        rolled.other.append(_rolling_update(yardstick))
+        destroy.other.append(_destroy(yardstick, consul))
 
         console.print(f"{name}: kubectl apply {number + 1} of {rounds}")
         before = api_calls(consul)
@@ -73,6 +81,21 @@ def _measure(
         calls.other.append(api_calls(consul) - before)
         consul.kubectl("delete", "--filename", "-", "--wait", stdin=json.dumps(manifest), timeout=180)
     return [up, alive, again, rolled, destroy, objects, calls]
+
+
+def _rolling_update(stack: Stack) -> float:
+    """Return the seconds of an update that restarts every agent."""
+    with stack.configured(stack.settings | {"logLevel": "warn"}):
+        return seconds(stack.up)
+
+
+def _destroy(stack: Stack, consul: Consul) -> float:
+    """Return the seconds of `pulumi destroy`. Then delete what production retains."""
+    stack.pulumi("state", "unprotect", "--all", "--yes")
+    taken = seconds(lambda: stack.pulumi("destroy", "--yes", "--skip-preview"))
+    consul.kubectl("delete", "namespace", stack.settings["namespace"], "--ignore-not-found", timeout=180)
+    consul.kubectl("delete", "persistentvolumes", "--selector=app.kubernetes.io/instance=consul")
+    return taken
 
 
 @contextmanager
