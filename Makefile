@@ -108,7 +108,7 @@ unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they n
 
 .PHONY: test
 test: lint ## Run the unit tests, and try every feature on a local Kubernetes
-	@$(RUN_AREAS) unit scripts quick journey
+	@$(RUN_AREAS) unit scripts pods quick journey
 
 .PHONY: e2e
 e2e: area $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them

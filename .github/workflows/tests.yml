@@ -40,7 +40,7 @@ jobs:
       fail-fast: false
       matrix:
         area: ${{ fromJSON(needs.test.outputs.areas) }}
-        exclude: [{ area: unit }, { area: scripts }, { area: quick }, { area: journey }] # those of `make test`
+        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: journey }] # those of `make test`
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
