@@ -5,7 +5,7 @@ from typing import Any, cast
 
 import pulumi
 
-from consul_cluster.engine.values import has_unknown_text
+from consul_cluster.engine.output_values import has_unknown_text
 from consul_cluster.settings import Problem, Settings, SettingsError
 from consul_cluster.settings.parsing import holds_output
 

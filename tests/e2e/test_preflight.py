@@ -5,6 +5,8 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import pytest
+
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.local_kubernetes import check_way_back
 from tests.support.operations import consul_cluster
@@ -140,7 +142,12 @@ def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul
     check_way_back(stack, consul)
 
 
-def test_status_says_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
+def wait_until_named(stack: Stack, text: str) -> None:
+    """Wait until the running update has printed a text."""
+    wait_for(text, lambda: text in stack.update_log.read_text(), 30)
+
+
+def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
 
     def wait_for_status(text: str) -> None:
@@ -149,9 +156,29 @@ def test_status_says_why_the_check_cannot_start(stack: Stack, consul: Consul) ->
     consul.kubectl("create", "quota", "team", "--hard=limits.cpu=100")
     with stack.configured(stack.settings | {"image": image}), stack.updating():
         try:
+            wait_until_named(stack, "failed quota: team: must specify limits.cpu")
             wait_for_status("Set limits.cpu in serverResources and clientResources")
         finally:
             consul.kubectl("delete", "quota", "team")
         wait_for_status(image)
     stack.up()
+    assert consul.uids() == before
+
+
+@pytest.mark.parametrize(
+    ("change", "reason"),
+    [
+        ({"image": "localhost:1/consul:1.22.99"}, 'pull and unpack image "localhost:1/consul:1.22.99"'),
+        ({"extraVolumes": [{"mountPath": "/etc/own", "secret": "missing"}]}, 'secret "missing" not found'),
+        ({"nodeSelector": {"disk": "none"}}, "didn't match Pod's node affinity/selector"),
+    ],
+    ids=["image", "secret", "node"],
+)
+def test_the_update_names_a_pod_that_cannot_start_within_30_s(stack, consul, change, reason) -> None:
+    before = consul.uids()
+    with stack.configured(stack.settings | change), stack.updating():
+        wait_until_named(stack, "cannot start, and the update waits for it")
+    assert reason in stack.update_log.read_text().partition("Diagnostics:")[2]
+    # The pod of the interrupted update is still there.
+    assert "cannot start" not in stack.up()
     assert consul.uids() == before

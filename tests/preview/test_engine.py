@@ -14,7 +14,7 @@ from pulumi_random import RandomPassword
 sys.path.insert(0, "{PROJECT_DIR / "components"}")
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.engine.stack import *
-from consul_cluster.engine.values import *
+from consul_cluster.engine.output_values import *
 
 def say(*values):
     with open(FILE, "a") as file:

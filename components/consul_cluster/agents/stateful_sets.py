@@ -28,7 +28,7 @@ from consul_cluster.agents.pod_template import (
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
-from consul_cluster.engine.values import UNKNOWN
+from consul_cluster.engine.output_values import UNKNOWN
 from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.lint_waivers import waivers

@@ -14,7 +14,7 @@ from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
 from consul_cluster.engine.order import known_after
-from consul_cluster.engine.values import hook_value, value_of
+from consul_cluster.engine.output_values import hook_value, value_of
 from consul_cluster.settings import Settings
 
 if TYPE_CHECKING:

@@ -12,8 +12,8 @@ from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import lost_state, missing_namespace, used_namespace
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
+from consul_cluster.engine.output_values import value_of
 from consul_cluster.engine.stack import stack_name
-from consul_cluster.engine.values import value_of
 from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.protection import protected, retained
 from consul_cluster.naming import Naming

@@ -18,7 +18,7 @@ from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context, selector
 from consul_cluster.operations.status.last_update import update_problem
 from consul_cluster.operations.status.peer_states import Peerings
-from consul_cluster.operations.status.pod_states import cannot_start, not_ready, refused_pod
+from consul_cluster.operations.status.pod_problems import cannot_start, not_ready, refused_pod
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS

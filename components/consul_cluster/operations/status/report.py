@@ -8,12 +8,12 @@ from cryptography import x509
 
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DAEMON_SET
+from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
 from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
-from consul_cluster.operations.status.pod_states import READY, pod_state
 from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
 from consul_cluster.trust.subject import generations_in

@@ -1,0 +1,80 @@
+"""Say why the pod of a Job does not start.
+
+Pulumi says why a StatefulSet's pod does not, and why a Job's pod is refused or gets no node. It leaves out the reasons
+of a Job's containers, such as an image that does not exist: processPodMessages in its Kubernetes provider.
+"""
+
+import asyncio
+import json
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+import pulumi
+
+from consul_cluster.changes.current_context import kubectl
+from consul_cluster.engine.output_values import hook_value
+from consul_cluster.kubernetes.pod_state import obstacle
+
+# The time between two looks, and the limit of a call of kubectl. Most Jobs end before the first look.
+_SECONDS = 10
+
+
+class PendingPod:
+    """Warns of a Job's pod that is Pending, while the update waits for the Job.
+
+    It needs kubectl, with the stack's Kubernetes as its current context.
+    """
+
+    def __init__(self, job: str) -> None:
+        """Prepare the hooks; `job` is the name of the resource."""
+        self._task: asyncio.Task[None] | None = None
+        start, stop = pulumi.ResourceHook(f"{job}-starts", self._start), pulumi.ResourceHook(f"{job}-ends", self._stop)
+        self.hooks = pulumi.ResourceHookBinding(before_create=[start], after_create=[stop])
+
+    async def _start(self, args: pulumi.ResourceHookArgs) -> None:
+        metadata, spec = await hook_value(args.new_inputs, "metadata"), await hook_value(args.new_inputs, "spec")
+        self._task = asyncio.create_task(_watch(metadata["namespace"], spec))
+
+    async def _stop(self, _args: pulumi.ResourceHookArgs) -> None:
+        if self._task:
+            self._task.cancel()
+
+
+async def _watch(namespace: str, job_spec: Mapping[str, Any]) -> None:
+    """Name each kind of reason once, until Kubernetes ends the Job."""
+    labels, named = job_spec["template"]["metadata"]["labels"], set[str]()
+    for _ in range(int(job_spec["activeDeadlineSeconds"]) // _SECONDS):
+        await asyncio.sleep(_SECONDS)
+        try:
+            pod, reason = await asyncio.to_thread(_look, namespace, labels)
+        except (OSError, json.JSONDecodeError) as error:
+            pulumi.info(f"Cannot look at the Job's pod: {error}. Try kubectl -n {namespace} get pods", ephemeral=True)
+            return
+        if not reason:
+            continue
+        kind = reason.partition(":")[0]
+        if kind == "Pulling":
+            pulumi.info(f"The pod {pod} is Pending. {reason}", ephemeral=True)
+        elif kind not in named:
+            named.add(kind)
+            pulumi.warn(f"{reason}\nThe pod {pod} cannot start, and the update waits for it. To give up, press Ctrl-C.")
+
+
+def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
+    """Return the name of the Job's pod, and why it is Pending, if it is. Pods of earlier runs are older."""
+    pods = _sorted(namespace, "pods", "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items()))
+    if not pods or pods[-1]["status"]["phase"] != "Pending":
+        return "", ""
+    name = pods[-1]["metadata"]["name"]
+    if reason := obstacle(pods[-1]):
+        return name, reason
+    # Only an event says that a Secret is missing, or that the pull of an image takes long.
+    events = _sorted(namespace, "events", f"--field-selector=involvedObject.name={name}")
+    said = [each for each in events if each["type"] == "Warning" or each["reason"] == "Pulling"]
+    return name, f"{said[-1]['reason']}: {said[-1]['message']}" if said else ""
+
+
+def _sorted(namespace: str, kind: str, selector: str) -> Sequence[Mapping[str, Any]]:
+    """Return objects, the newest last."""
+    options = (selector, "--sort-by=.metadata.creationTimestamp", "--output=json")
+    return json.loads(kubectl("--namespace", namespace, "get", kind, *options, seconds=_SECONDS))["items"]

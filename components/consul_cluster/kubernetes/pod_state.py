@@ -1,0 +1,47 @@
+"""What Kubernetes says about a pod. Pure."""
+
+from collections.abc import Mapping
+from typing import Any
+
+from consul_cluster.identity import AGENT
+
+READY = "Running"
+"""The state of a pod that is ready."""
+
+ENDING = "Terminating"
+
+# Why the container of a new pod waits if nothing is wrong.
+_STARTING = ("ContainerCreating", "PodInitializing")
+
+
+def pod_state(pod: Mapping[str, Any] | None) -> str:
+    """Return `Running` for a pod that is ready, or else what Kubernetes says about it.
+
+    https://kubernetes.io/docs/concepts/workloads/pods/pod-lifecycle/
+    """
+    if pod is None:
+        return "missing"
+    status = pod["status"]
+    if "deletionTimestamp" in pod["metadata"]:
+        return ENDING
+    conditions = {condition["type"]: condition for condition in status.get("conditions", ())}
+    if conditions.get("PodScheduled", {}).get("status") == "False":
+        return f"Pending: {conditions['PodScheduled'].get('message')}"
+    for container in (*status.get("initContainerStatuses", ()), *status.get("containerStatuses", ())):
+        if waiting := container["state"].get("waiting"):
+            said = waiting.get("message")
+            if waiting["reason"] == "CrashLoopBackOff":
+                # The last line of the log has the cause; Kubernetes' message has only the delay.
+                ended = container.get("lastState", {}).get("terminated", {}).get("message", "")
+                said = ended.strip().rpartition("\n")[2] or said
+            sidecar = container["name"] if container["name"] != AGENT else ""
+            return ": ".join(filter(None, (sidecar, waiting["reason"], said)))
+    ready = conditions.get("Ready", {}).get("status") == "True"
+    return READY if ready else f"{status['phase']}, not ready"
+
+
+def obstacle(pod: Mapping[str, Any]) -> str:
+    """Return the state of a pod that is Pending, if the state says why it cannot start; otherwise nothing."""
+    # The state contains a colon only if Kubernetes gives a reason.
+    state = pod_state(pod)
+    return state if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING) else ""

@@ -1,0 +1,35 @@
+"""What `consul-cluster status` says about the pods of Jobs and Deployments. Pure."""
+
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import Any
+
+from consul_cluster.identity import NAME_LABEL
+from consul_cluster.kubernetes.pod_state import ENDING, READY, obstacle, pod_state
+
+
+def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Yield the pods of Jobs that cannot start, for example because of their image."""
+    for name, pod in job_pods.items():
+        if state := obstacle(pod):
+            yield f"{name}, the pod of a Job, cannot start: {state}"
+
+
+def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:
+    """Yield the Deployments without a pod, and their pods that are not ready, except those that are ending."""
+    for deployment in deployments:
+        own = {name: pod for name, pod in pods.items() if pod["metadata"]["labels"].get(NAME_LABEL) == deployment}
+        if not own:
+            yield f"The Deployment {deployment} has no pod: read its events, or run pulumi up --refresh"
+        for name, pod in own.items():
+            if (state := pod_state(pod)) not in (READY, ENDING):
+                yield f"{name}, a pod for the peers, is not ready: {state}"
+
+
+def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:
+    """Return why a Job has no pod, and the settings that a quota demands. `events` have the reason FailedCreate."""
+    reason = max(events, key=lambda event: event["lastTimestamp"])["message"]
+    # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script
+    demanded = re.findall(r"(?:limits|requests)\.(?:cpu|memory)", reason.partition("must specify")[2])
+    remedy = f". Set {' and '.join(demanded)} in serverResources and clientResources" if demanded else ""
+    return f"Kubernetes refuses the pod of the Job {job}: {reason}{remedy}"
