@@ -94,6 +94,13 @@ def test_the_management_token_that_consul_knows_creates_the_other(cluster, tmp_p
     assert new["SecretID"] in secrets(cluster)
 
 
+def test_the_leaders_management_token_may_have_another_description(cluster):
+    own = cluster.get("acl/token/self")
+    put(cluster, f"token/{own['AccessorID']}", own | {"Description": "edited by hand"})
+    assert apply(cluster) == DONE
+    assert cluster.get("acl/token/self")["AccessorID"] == own["AccessorID"]
+
+
 def test_no_token_is_deleted_while_a_declared_one_is_missing(cluster):
     old = token("own")
     assert apply(cluster, tokens=[old]) == DONE

@@ -49,10 +49,10 @@ async def _watch(namespace: str, job_spec: Mapping[str, Any]) -> None:
             pod, reason = await asyncio.to_thread(_look, namespace, labels)
         except (OSError, json.JSONDecodeError) as error:
             pulumi.info(f"Cannot look at the Job's pod: {error}. Try kubectl -n {namespace} get pods", ephemeral=True)
-            return
+            continue
         if not reason:
             continue
-        kind = reason.partition(":")[0]
+        kind = reason.partition(":")[0].replace("ImagePullBackOff", "ErrImagePull")
         if kind == "Pulling":
             pulumi.info(f"The pod {pod} is Pending. {reason}", ephemeral=True)
         elif kind not in named:
@@ -67,7 +67,7 @@ def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
         return "", ""
     name = pods[-1]["metadata"]["name"]
     if reason := obstacle(pods[-1]):
-        return name, reason
+        return name, reason.removeprefix("script: ")
     # Only an event says that a Secret is missing, or that the pull of an image takes long.
     events = _sorted(namespace, "events", f"--field-selector=involvedObject.name={name}")
     said = [each for each in events if each["type"] == "Warning" or each["reason"] == "Pulling"]

@@ -20,13 +20,14 @@ among() { case " $2 " in *" $1 "*) ;; *) return 1 ;; esac }
 # `bracketed ADDRESS`: print an IP address as the host of a URL.
 bracketed() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac }
 
-# `retry SECONDS MESSAGE COMMAND…`: run the command once a second until it succeeds, and print its output. Fail after that
-# time, or at once if the command exits with $REFUSED. `pulumi up` shows the last 2 KiB of a log.
+# `retry SECONDS MESSAGE COMMAND…`: run the command once a second until it succeeds, and print its output. Fail so long after its
+# first failure, or at once if it exits with $REFUSED. `pulumi up` shows the last 2 KiB of a log.
 retry() {
-    local seconds="$1" message="$2" deadline="$(($(now) + $1))" said
+    local seconds="$1" message="$2" deadline='' said
     shift 2
     until said=$("$@" 2>&1); do
         [ $? != "${REFUSED-}" ] || { printf '%s\n' "$said" >&2; return "$REFUSED"; }
+        deadline=${deadline:-$(($(now) + seconds))}
         [ "$(now)" -lt "$deadline" ] || { printf '%s\n' "$message after $seconds s:" "$said" >&2; return 1; }
         sleep 1
     done
@@ -64,7 +65,7 @@ EPOCH='def epoch: (.[:19] + "Z" | fromdate) - (capture("(?<sign>[+-])(?<hours>..
 request() {
     local answer
     answer=$({ printf 'X-Consul-Token: %s\n' "$(cat "${CONSUL_HTTP_TOKEN_FILE:-/dev/null}")" |
-        curl --silent --show-error --fail-with-body --max-time 10 --cacert "$CONSUL_CACERT" --header @- "$@"; } 3<&0)
+        curl --silent --show-error --fail-with-body --noproxy '*' --max-time 10 --cacert "$CONSUL_CACERT" --header @- "$@"; } 3<&0)
     # With 22, the answer is Consul's reason. After other errors it may be half an answer, with secrets.
     case $? in 0) printf '%s\n' "$answer" ;; 22) printf '%s\n' "$answer" >&2; return 1 ;; *) return 1 ;; esac
 }

@@ -232,7 +232,7 @@ def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
         minutes=2,
         severity="warning",
         summary=f"the peer {peer} is not connected, so what is known here about its instances may be wrong",
-        action="Run `consul-cluster status` for both stacks. If both run, mend the peering with `consul-cluster peer`.",
+        action="Run `consul-cluster status` for both stacks. If both run, repair the peering: `consul-cluster peer`.",
         page="docs/east-west/cluster-peering",
     )
     return rule | {"labels": rule["labels"] | {"peer": peer}}

@@ -19,7 +19,7 @@ gets_log() {
 # A server that lost its volume has a new ID, but Raft lists its name with the old ID until the leader has replaced that entry.
 votes() {
     holds "$(call operator/raft/configuration)" --rawfile id "$NODE_ID_FILE" \
-        'any(.Servers[]; .Node == env.POD_NAME and .ID == $id and .Voter)'
+        'any(.Servers[]; .Node == env.POD_NAME and .ID == ($id | rtrimstr("\n")) and .Voter)'
 }
 
 main() {

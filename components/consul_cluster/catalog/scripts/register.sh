@@ -107,7 +107,7 @@ look() {
     # The catalog gets the output of a check up to 5 minutes late.
     if [ "$code" = 200 ]; then
         state=passing reason=''
-    elif [ "$stopping" ] || [ -z "${PORT-gateway}" ]; then
+    elif [ "$stopping" ] || { [ "$role" != gateway ] && [ -z "$PORT" ]; }; then
         state="it takes no calls" reason=''
     else
         state=${reason:+$status:}

@@ -26,7 +26,7 @@ write_policies() {
 write_tokens() {
     change_all tokens '($live | by(.AccessorID)) as $known | ($live | by(.SecretID)) as $secrets | by(.SecretID) as $declared
         | ($revoked | split("\n") | by(.)) as $revoked
-        | (.[] | select($secrets[.SecretID].Description != env.INITIAL_MANAGEMENT)
+        | (.[] | select(any($secrets[.SecretID].Policies[]?; .Name == "global-management") and ($known[.AccessorID] | not) | not)
             | "PUT acl/token\("/" + ($known[.AccessorID].AccessorID | values) // "") \(.)"),
           ($live[] | select($revoked[.AccessorID] or .Description == env.INITIAL_MANAGEMENT and ($declared[.SecretID] | not))
             | "DELETE acl/token/\(.AccessorID)")'

@@ -25,8 +25,9 @@ on_trial() (
 
 # Copy the cluster's entries into the file copies, and list them in the files own and foreign. Consul ignores the case of names.
 read_entries() {
-    call "config/{$ENTRY_KINDS}" --fail-early >live &&
-        jq --raw-output '.[] | "write copy \(.)"' live >copies &&
+    # After its first line, an error has the earlier answers.
+    call "config/{$ENTRY_KINDS}" --fail-early >live 2>error || { head -n 1 error; return 1; }
+    jq --raw-output '.[] | "write copy \(.)"' live >copies &&
         jq --raw-output '.[] | (.Name // "mesh" | ascii_downcase) as $name
             | if any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK) and ($name | test("\\A[-a-z0-9*]+\\z"))
               then "own \(.Kind)/\($name)" else "foreign \(.Kind)/\($name | gsub("\n"; " "))" end' live >listed || return
@@ -45,7 +46,7 @@ start_trial() {
         kill -0 $! 2>/dev/null || break
         sleep 0.2
     done
-    fail "The temporary agent that validates them does not start: $(tail -n 5 trial.log)"
+    fail "The temporary agent that validates the config entries does not start: $(tail -n 5 trial.log)"
 }
 
 # `settle FILE`: take its steps on the temporary agent, and move them to the file plan. Repeat those that it refuses while others

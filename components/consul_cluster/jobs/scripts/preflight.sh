@@ -215,12 +215,12 @@ keep_servers() {
             "Servers in Raft: $peers" "$1"
 }
 
-# `go_on SEEN REPAIRS`: take the steps that follow the wait for the servers.
+# `go_on SEEN [repair]`: take the steps that follow the wait for the servers. In a repair, the last server is down.
 go_on() {
     local found
     use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
     # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
-    { [ "$2" = 3 ] && file_has_declared_keys; } || check_keys
+    { [ "$2" = repair ] && file_has_declared_keys; } || check_keys
     if found=$(elected); then
         check_version "$found"
         remove_servers "$found"
@@ -261,7 +261,7 @@ update() {
         fi
         wait
     done
-    go_on "$seen" "$repairs"
+    go_on "$seen" "$([ "$repairs" != 3 ] || echo repair)"
     echo "The servers may be updated"
 }
 

@@ -24,7 +24,7 @@ def peer(
     components: Annotated[str, _pair("The names of the ConsulClusters, if a stack has several.")] = "",
     namespaces: Annotated[str, _pair("Their namespaces, if a stack has several of the same name.")] = "",
 ) -> None:
-    """Connect the Consul clusters of two stacks as peers, or mend their peering.
+    """Connect the Consul clusters of two stacks as peers, or repair their peering.
 
     Each stack must have the other in its setting peers, and be up to date: see docs/peering.md.
 

@@ -14,7 +14,7 @@ ACTIVE = "ACTIVE"
 ENDED = ("TERMINATED", "DELETING")
 """Consul's states of a peering that takes no new secret."""
 
-_MEND = "consul-cluster peer with the names of both stacks"
+_REPAIR = "consul-cluster peer with the names of both stacks"
 
 
 @dataclass(frozen=True)
@@ -68,13 +68,13 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
     instances = f"become critical {seconds} s after its connection ends" if seconds else "keep their last status"
     for peer in peers:
         if peer.state == "missing":
-            yield f"There is no peering with {peer.name}: run {_MEND}, or remove it from the setting peers"
+            yield f"There is no peering with {peer.name}: run {_REPAIR}, or remove it from the setting peers"
         elif peer.state == "ended":
-            yield f"The peer {peer.name} has ended the peering: run {_MEND}, or remove it from the setting peers"
+            yield f"The peer {peer.name} has ended the peering: run {_REPAIR}, or remove it from the setting peers"
         elif peer.state == "silent":
             yield (
                 f"The peer {peer.name} is silent, {_heard(peer)}. Its instances here {instances}. If it runs and the "
-                f"network is open, run {_MEND}; if it is gone for good, remove it from the setting peers"
+                f"network is open, run {_REPAIR}; if it is gone for good, remove it from the setting peers"
             )
         elif peer.state == "connected":
             for service, names in cluster.settings.get("failover", {}).items():
