@@ -262,4 +262,4 @@ def test_only_entries_need_the_temporary_agent(agent: Agent) -> None:
     assert agent.applied() == {}
     code, said = agent.apply(intentions={"db": ["web"]})
     assert (code, agent.entries()) == (1, {})
-    assert "The temporary agent that validates them does not start: broken" in said
+    assert "The temporary agent that validates the config entries does not start: broken" in said

@@ -15,7 +15,7 @@ from tests.support.image import image_path
 from tests.support.scripts import fake_clock, keyring_environment, write_program
 
 SERVERS = "https://consul-ui.consul.svc:8501"
-OPTIONS = "--silent --show-error --fail-with-body --max-time 10 --cacert ca.pem --header @-"
+OPTIONS = "--silent --show-error --fail-with-body --noproxy * --max-time 10 --cacert ca.pem --header @-"
 QUESTION = f"{OPTIONS} {SERVERS}/v1/catalog/service/consul --max-time 3"
 JOIN_URL = "http://127.0.0.1:8500/v1/agent/join/consul.consul.svc"
 JOINING = f"{OPTIONS} {JOIN_URL} --request PUT --max-time 90"
@@ -31,7 +31,7 @@ def start(folder: Path, answer: str, sleep: str = NO_JOINS, header: str = "", ag
     """
     (folder / "calls").touch()
     write_program(folder, "consul", f"echo $* >> {folder}/calls\n{agent}")
-    log = f"cat > {folder}/header; echo $* >> {folder}/calls"
+    log = f'cat > {folder}/header; echo "$*" >> {folder}/calls'
     write_program(folder, "curl", f"{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
     fake_clock(folder)
     write_program(folder, "sleep", sleep)

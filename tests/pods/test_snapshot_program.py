@@ -1,0 +1,68 @@
+"""The program that saves, tests and fetches snapshots, with restic and a real cluster."""
+
+import shutil
+
+import pytest
+
+from consul_cluster.jobs import SCRIPTS
+from consul_cluster.kubernetes.scripts import shell
+from tests.support.loopback_cluster import loopback_cluster
+from tools import toolchain
+
+
+@pytest.fixture(scope="module")
+def cluster(tmp_path_factory):
+    with loopback_cluster(tmp_path_factory.mktemp("snapshots")) as running:
+        with running.api() as api:
+            api.put("kv/kept", content="a value that no file may show").raise_for_status()
+        yield running
+
+
+@pytest.fixture
+def run(cluster, tmp_path):
+    """Return a function that runs a task in a new pod, whose Secret has the passwords of these generations."""
+
+    def run(task: str, generations: str = "1", **others: str) -> tuple[int, str]:
+        for folder in ("keys", "work"):
+            shutil.rmtree(tmp_path / folder, ignore_errors=True)
+            (tmp_path / folder).mkdir()
+        for generation in generations:
+            (tmp_path / "keys" / generation).write_text(f"password {generation}")
+        environment = {
+            "RESTIC_REPOSITORY": str(tmp_path / "repository"),
+            "RESTIC_CACHE_DIR": str(tmp_path / "work/cache"),
+            "CREDENTIALS_DIR": str(tmp_path / "none"),
+            "KEYS_DIR": str(tmp_path / "keys"),
+            "TOOLS": str(toolchain.binary("restic").parent),
+            "WORK": str(tmp_path / "work"),
+            "KEPT": "1",
+            "MAX_AGE_HOURS": "1",
+            "TIMEOUT": "600",
+        }
+        command = shell(SCRIPTS / "snapshots.sh", task, "latest")
+        if task == "test":
+            # The temporary server has Consul's usual ports.
+            own_network = f'{toolchain.binary("busybox")} ip link set lo up && exec "$@"'
+            command = [shutil.which("unshare"), "--net", "sh", "-c", own_network, "sh", *command]
+        return cluster.run(command, **environment | others)
+
+    return run
+
+
+def test_a_saved_snapshot_is_encrypted_and_can_be_restored(run, tmp_path):
+    assert run("test") == (1, f"There is no snapshot in {tmp_path}/repository yet\n")
+    assert run("save")[0] == 0
+    stored = [file.read_bytes() for file in (tmp_path / "repository").rglob("*") if file.is_file()]
+    assert not [text for text in stored if b"no file may show" in text or b"consul.snap" in text]
+    code, said = run("test")
+    assert (code, "The last snapshot can be restored" in said, "KVS 1" in said) == (0, True, True), said
+    assert "is older than -1 h" in run("test", MAX_AGE_HOURS="-1")[1]
+
+
+def test_a_new_password_replaces_the_old_one_and_old_snapshots_go(run, tmp_path):
+    assert run("save")[0] == run("save", "12")[0] == 0
+    assert len([*(tmp_path / "repository/snapshots").iterdir()]) == 1
+    assert run("fetch", "2")[0] == 0
+    assert (tmp_path / "work/consul.snap").exists()
+    code, said = run("fetch", "1")
+    assert (code, "have another password" in said) == (1, True)
