@@ -1,6 +1,7 @@
 """The pre-flight check and the preStop hook: no update and no deletion takes a server that the majority needs."""
 
 import json
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -142,9 +143,8 @@ def test_a_change_with_which_no_server_starts_is_taken_back(stack: Stack, consul
     check_way_back(stack, consul)
 
 
-def wait_until_named(stack: Stack, text: str) -> None:
-    """Wait until the running update has printed a text."""
-    wait_for(text, lambda: text in stack.update_log.read_text(), 30)
+def wait_until_named(stack: Stack, pattern: str) -> None:
+    wait_for(pattern, lambda: re.search(pattern, stack.update_log.read_text()), 30)
 
 
 def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
@@ -166,19 +166,29 @@ def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, cons
 
 
 @pytest.mark.parametrize(
-    ("change", "reason"),
+    ("change", "kind", "reason"),
     [
-        ({"image": "localhost:1/consul:1.22.99"}, 'pull and unpack image "localhost:1/consul:1.22.99"'),
-        ({"extraVolumes": [{"mountPath": "/etc/own", "secret": "missing"}]}, 'secret "missing" not found'),
-        ({"nodeSelector": {"disk": "none"}}, "didn't match Pod's node affinity/selector"),
+        (
+            {"image": "localhost:1/consul:1.22.99"},
+            "(ErrImagePull|ImagePullBackOff)",
+            'image "localhost:1/consul:1.22.99"',
+        ),
+        (
+            {"extraVolumes": [{"mountPath": "/etc/own", "secret": "missing"}]},
+            "FailedMount",
+            'secret "missing" not found',
+        ),
+        ({"nodeSelector": {"disk": "none"}}, "Pending", "didn't match Pod's node affinity/selector"),
     ],
     ids=["image", "secret", "node"],
 )
-def test_the_update_names_a_pod_that_cannot_start_within_30_s(stack, consul, change, reason) -> None:
+def test_the_update_names_a_pod_that_cannot_start_within_30_s(stack, consul, change, kind, reason) -> None:
     before = consul.uids()
     with stack.configured(stack.settings | change), stack.updating():
-        wait_until_named(stack, "cannot start, and the update waits for it")
-    assert reason in stack.update_log.read_text().partition("Diagnostics:")[2]
+        wait_until_named(stack, f"warning: {kind}: ")
+    summary = stack.update_log.read_text().partition("Diagnostics:")[2]
+    assert reason in summary
+    assert "cannot start, and the update waits for it" in summary
     # The pod of the interrupted update is still there.
     assert "cannot start" not in stack.up()
     assert consul.uids() == before
