@@ -72,7 +72,7 @@ async def refuse(args):
 guard = pulumi.Stash("a", input={"value": password.result}, opts=hooked("guard", refuse, "before_update"))
 pulumi.Stash("later", input=1, opts=pulumi.ResourceOptions(depends_on=[guard]))
 """
-    assert run(stack, program, "preview", fails=True) == [[{"value": "old"}, {"value": None}, 8]]
+    assert run(stack, program, "preview", fails=True) == [[{"value": "old"}, {"value": "unknown"}, 8]]
     assert run(stack, program, fails=True) == [[{"value": "old"}, ["value"], 8]]
     assert "::later" not in stack.state.read_text()
 

@@ -17,7 +17,7 @@ async def value_of(output: pulumi.Output[T]) -> T | None:
 
 
 async def hook_value(values: Mapping[str, Any] | None, key: str) -> dict[str, Any]:
-    """Return a map among the inputs or outputs that a hook gets. Secrets are revealed; unknown parts are None."""
+    """Return a map among the inputs or outputs that a hook gets. Secrets are revealed; unknown parts are UNKNOWN."""
     output: Any = pulumi.Output.from_input((values or {}).get(key, {}))
     return await output.future(with_unknowns=True) or {}
 
