@@ -41,7 +41,7 @@ class Running:
 
 @dataclass(frozen=True)
 class Comparison:
-    """The records before and after a change. In a preview, the fingerprint of a new key is None."""
+    """The records before and after a change. In a preview, the fingerprint of a new key is unknown."""
 
     before: Mapping[str, Any]
     after: Mapping[str, Any]
