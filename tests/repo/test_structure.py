@@ -67,7 +67,7 @@ def test_folders_import_one_way(folder: str) -> None:
 
 
 def test_parts_import_one_way() -> None:
-    assert {path.stem for path in PACKAGE.iterdir()} - {"__init__", "__pycache__", "py"} == set(PARTS)
+    assert {path.relative_to(PACKAGE).parts[0].removesuffix(".py") for path in sources(PACKAGE)} == {"__init__", *PARTS}
     wrong = {
         f"{path.relative_to(PACKAGE)} imports {module}"
         for number, part in enumerate(PARTS)
