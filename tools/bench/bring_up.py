@@ -47,7 +47,7 @@ def _measure(
     yardstick.configure(settings)
     consul = Consul(cluster.kubeconfig, settings["namespace"])
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
-    alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive")
+    alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
     rolled = Figure(f"{name}: rolling update", f"with commit {_YARDSTICK[:7]}", "≤ 0.7")
     destroy = Figure(f"{name}: destroy", f"with commit {_YARDSTICK[:7]}", "≤ 0.4")
