@@ -70,6 +70,9 @@ request() {
     case $? in 0) printf '%s\n' "$answer" ;; 22) printf '%s\n' "$answer" >&2; return 1 ;; *) return 1 ;; esac
 }
 
+# `listens URL`: succeed if there is any answer.
+listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
+
 # `call PATH [OPTION…]`
 call() {
     local path="$1"
@@ -140,6 +143,9 @@ raft_servers() {
 
 # `leads SECONDS`: succeed if the agent says within this time that it leads.
 leads() { holds "$(call agent/self --max-time "$1")" '.Stats.consul.leader == "true"'; }
+
+# Print how many servers $SERVERS names.
+server_count() { echo $((${SERVERS##*-} + 1)); }
 
 # `majority COUNT`: the same as in quorum.py.
 majority() { echo $(($1 / 2 + 1)); }

@@ -84,7 +84,7 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
         return cluster
 
     async def check() -> None:
-        # Without a cluster, a preview does not know the data. Then `future` returns None, and `apply` would not run.
+        # Without a cluster, a preview does not know the data. Then `value_of` returns None; `apply` would not run.
         if any([await value_of(secret.data) for secret in secrets]):
             raise pulumi.RunError(lost_state(cluster.naming.namespace, cluster.naming.name))
 

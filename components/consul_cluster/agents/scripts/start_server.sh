@@ -9,7 +9,6 @@ set -u
 . library.sh
 
 as_manager() { with_token "${MANAGEMENT_TOKEN_FILE-}" "$@" 2>/dev/null; }
-listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
 
 # `has_leader SECONDS`: succeed if a server names a leader within this time.
 has_leader() { holds "$(with_token '' request "$CONSUL_SERVERS_URL/v1/status/leader" --max-time "$1" 2>/dev/null)" '. != ""'; }

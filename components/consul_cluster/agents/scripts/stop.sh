@@ -44,7 +44,7 @@ main() {
             esac
             too_few "$(healthy_others "$found")" "$voters" || { hand_over && return; tried=yes; }
         # No quorum is left to protect. Without a leader, a server that has restarted may not know the token.
-        elif [ "$time" -ge "$elected_by" ] || ! curl --silent --max-time 5 --output /dev/null "$CONSUL_HTTP_ADDR/v1/status/leader" ||
+        elif [ "$time" -ge "$elected_by" ] || ! listens "$CONSUL_HTTP_ADDR/v1/status/leader" ||
             { [ "$voters" ] && is_leaderless && too_few "$voters" "$voters"; }; then
             return 0
         fi

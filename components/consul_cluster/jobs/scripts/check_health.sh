@@ -38,7 +38,7 @@ problems() {
     local found said
     # With as many voters as min-quorum, autopilot takes the vote of no server that is away. Consul reads it from its configuration
     # only when the cluster bootstraps. The pre-flight check reads it, and sets the other value while servers leave.
-    said=$(consul operator autopilot set-config -min-quorum=$((${SERVERS##*-} + 1)) -server-stabilization-time=10s 2>&1) ||
+    said=$(consul operator autopilot set-config -min-quorum="$(server_count)" -server-stabilization-time=10s 2>&1) ||
         { echo "$said"; return; }
     found=$(agents) || return
     dismiss_clients "$found"

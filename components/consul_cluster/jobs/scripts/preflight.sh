@@ -92,7 +92,6 @@ restarts_first() {
     case $1 in "${SERVERS##* } is not "*"asked itself: down)") ;; *) return 1 ;; esac
     [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$(server_count)" ]
 }
-server_count() { echo $((${SERVERS##*-} + 1)); }
 
 # `refuse_servers UNREADY`
 refuse_servers() {
