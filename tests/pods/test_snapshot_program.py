@@ -41,9 +41,9 @@ def run(cluster, tmp_path):
         }
         command = shell(SCRIPTS / "snapshots.sh", task, "latest")
         if task == "test":
-            # The temporary server has Consul's usual ports.
+            # The temporary server has Consul's usual ports, and ends only with its container.
             own_network = f'{toolchain.binary("busybox")} ip link set lo up && exec "$@"'
-            command = [shutil.which("unshare"), "--net", "sh", "-c", own_network, "sh", *command]
+            command = [shutil.which("unshare"), "--net", "--pid", "--fork", "sh", "-c", own_network, "sh", *command]
         return cluster.run(command, **environment | others)
 
     return run
