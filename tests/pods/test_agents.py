@@ -68,13 +68,17 @@ def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(clus
         lambda: hook(cluster, "consul-0", "stop.sh", "120", "10") == 0 and cluster.leader() != "consul-0",
     )
     server, calls = cluster.leader() if leads else follower(cluster), tmp_path / "calls"
-    curl = shlex.join(debian_program("curl"))
-    write_program(cluster.folder / "image", "curl", f'echo "$*" >>{calls}; exec {curl} "$@"')
+    for name in ("curl", "jq"):
+        real = shlex.join(debian_program(name))
+        write_program(cluster.folder / "image", name, f'echo {name} "$*" >>{calls}; exec {real} "$@"')
     process, started = cluster.processes[server], time.monotonic()
     process.terminate()
     process.wait(timeout=30)
     assert time.monotonic() - started > 2
-    assert ("/TransferLeader" in calls.read_text()) is leads
+    first, transfer, _ = calls.read_text().partition("/TransferLeader")
+    assert bool(transfer) is leads
+    # On a busy node, jq would start too late.
+    assert not leads or "jq " not in first
     cluster.start(server)
     wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
 

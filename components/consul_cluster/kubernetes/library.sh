@@ -141,8 +141,9 @@ raft_servers() {
         | select(any(.leads))' | grep . || { echo "autopilot knows no leader yet" >&2; return 1; }
 }
 
-# `leads SECONDS`: succeed if the agent says within this time that it leads.
-leads() { holds "$(call agent/self --max-time "$1")" '.Stats.consul.leader == "true"'; }
+# `leads SECONDS`: succeed if the agent says within this time that it leads. Without jq: on a busy node, the start of jq 1.6 can take
+# most of the 2 s that a forced deletion leaves.
+leads() { call agent/self --max-time "$1" | grep -q '"leader":"true"'; }
 
 # Print how many servers $SERVERS names.
 server_count() { echo $((${SERVERS##*-} + 1)); }

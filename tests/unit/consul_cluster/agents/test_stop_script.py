@@ -47,7 +47,7 @@ def run(
     """Stop server `me`, which waits at most `limit` seconds. Each `curl` begins with the shell code `answers`."""
     api = {
         "*/autopilot/state": f"{elected} || exit 22; {autopilot_state(f'cat {folder}/state')}",
-        "*/agent/self": f"""echo '{{"Stats": {{"consul": {{"leader": "{str(leads).lower()}"}}}}}}'""",
+        "*/agent/self": f"""echo '{{"Stats":{{"consul":{{"leader":"{str(leads).lower()}"}}}}}}'""",
         "*/transfer-leader": f"echo {TRANSFER} >> {folder}/calls; {transfer or ':'}",
         "*/status/leader": f"""{elected} && echo '"10.0.0.1:8300"' || echo '\"\"' """,
     }
