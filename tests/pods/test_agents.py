@@ -6,7 +6,6 @@ import shutil
 import signal
 import subprocess
 import time
-from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
@@ -98,17 +97,6 @@ def test_an_agent_that_does_not_end_is_killed_unless_it_writes_a_snapshot(cluste
     assert process.wait(timeout=15) == 128 + signal.SIGKILL
     cluster.start(server)
     wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
-
-
-def test_the_last_server_does_not_wait_for_an_election(tmp_path):
-    with loopback_cluster(tmp_path) as cluster, ThreadPoolExecutor() as pool:
-        last = cluster.leader()
-        first, second = (server for server in SERVERS if server != last)
-        cluster.kill(first)
-        stopping = pool.submit(hook, cluster, last, "stop.sh", "3000", "3000")
-        assert not wait([stopping], timeout=2).done
-        cluster.kill(second)
-        assert stopping.result(timeout=20) == 0
 
 
 def test_a_server_without_data_waits_for_its_name_and_stops_when_it_is_told_to(cluster):

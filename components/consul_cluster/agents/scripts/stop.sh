@@ -18,34 +18,33 @@ answering() {
     wait
 }
 
-# `too_few NAMES VOTERS`: succeed if the servers NAMES that answer are no majority of the voters, of whom each has a line.
-too_few() { [ "$(answering "$1" | wc -l)" -lt "$(majority "$(echo "$2" | wc -l)")" ]; }
-
-# `healthy_others SERVERS`
-healthy_others() { pick "$1" '.[] | select(.votes and .healthy and .name != env.POD_NAME).name'; }
-
-is_leaderless() { holds "$(with_token '' call status/leader --max-time 5)" '. == ""'; }
+# `is_needed SERVERS`: succeed if the other healthy servers that answer are no majority of the voters.
+is_needed() {
+    local voters others
+    voters=$(pick "$1" 'map(select(.votes)) | length')
+    others=$(pick "$1" '.[] | select(.votes and .healthy and .name != env.POD_NAME).name')
+    [ "$(answering "$others" | wc -l)" -lt "$(majority "$voters")" ]
+}
 
 # Autopilot may not know a new leader for 2 s. If the transfer leaves no leader, Consul would hold the call for 7 s.
 hand_over() { ! leads 5 || send POST operator/raft/transfer-leader '' --max-time 2; }
 
 main() {
-    local time deadline elected_by found voters='' tried=''
+    local time deadline elected_by found tried=''
     export CONSUL_HTTP_TOKEN_FILE="${MANAGEMENT_TOKEN_FILE-}"
     time=$(now) deadline=$((time + $1)) elected_by=$((time + $2))
     while [ "$time" -lt "$deadline" ]; do
-        if ! is_leaderless && found=$(raft_servers); then
-            elected_by=$((time + $2)) voters=$(pick "$found" '.[] | select(.votes).name')
+        if found=$(raft_servers); then
+            elected_by=$((time + $2))
             case $(pick "$found" 'map(select(.votes)) as $voters | map(select(.name == env.POD_NAME))
                 | if any(.votes | not) then "leave" elif length == 0 or ($voters | length) == 1 then "stop" else "wait" end') in
             # If a server without a vote only stopped, clients would call it until gossip finds it dead, for up to 10 s a call.
             leave) exec timeout 15 consul leave ;;
             stop) return 0 ;;
             esac
-            too_few "$(healthy_others "$found")" "$voters" || { hand_over && return; tried=yes; }
+            is_needed "$found" || { hand_over && return; tried=yes; }
         # No quorum is left to protect. Without a leader, a server that has restarted may not know the token.
-        elif [ "$time" -ge "$elected_by" ] || ! listens "$CONSUL_HTTP_ADDR/v1/status/leader" ||
-            { [ "$voters" ] && is_leaderless && too_few "$voters" "$voters"; }; then
+        elif [ "$time" -ge "$elected_by" ] || ! listens "$CONSUL_HTTP_ADDR/v1/status/leader"; then
             return 0
         fi
         sleep 1

@@ -133,11 +133,10 @@ def test_the_wait_for_an_election_begins_with_the_last_answer(tmp_path: Path) ->
     assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ]") == ([], 16)
 
 
-@pytest.mark.parametrize(("gone", "seconds"), [("2", 10), ("[12]", 1)], ids=["one", "two"])
-def test_a_server_waits_for_an_election_only_while_a_majority_answers(tmp_path: Path, gone: str, seconds: int) -> None:
+def test_the_last_server_waits_for_the_others_to_come_back(tmp_path: Path) -> None:
     write_state(tmp_path, [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)])
-    answers, elected = f"case $name in consul-{gone}) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
-    assert run(tmp_path, 0, False, answers=answers, elected=elected) == ([], seconds)
+    answers, elected = "case $name in consul-[12]) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
+    assert run(tmp_path, 0, False, answers=answers, elected=elected) == ([], 10)
 
 
 def test_a_leader_that_autopilot_does_not_know_yet_hands_over(tmp_path: Path) -> None:
