@@ -186,9 +186,9 @@ def test_the_update_names_a_pod_that_cannot_start_within_30_s(stack, consul, cha
     before = consul.uids()
     with stack.configured(stack.settings | change), stack.updating():
         wait_until_named(stack, f"warning: {kind}: ")
-    summary = stack.update_log.read_text().partition("Diagnostics:")[2]
+    progress, _, summary = stack.update_log.read_text().partition("Diagnostics:")
     assert reason in summary
-    assert "cannot start, and the update waits for it" in summary
+    assert "cannot start, and the update waits for it" in progress
     # The pod of the interrupted update is still there.
     assert "cannot start" not in stack.up()
     assert consul.uids() == before

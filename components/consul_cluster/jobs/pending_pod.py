@@ -57,7 +57,9 @@ async def _watch(namespace: str, job_spec: Mapping[str, Any]) -> None:
             pulumi.info(f"The pod {pod} is Pending. {reason}", ephemeral=True)
         elif kind not in named:
             named.add(kind)
-            pulumi.warn(f"{reason}\nThe pod {pod} cannot start, and the update waits for it. To give up, press Ctrl-C.")
+            # One line: until the update ends, Pulumi shows only the first.
+            advice = f"The pod {pod} cannot start, and the update waits for it. To give up, press Ctrl-C."
+            pulumi.warn(f"{reason.rstrip('.')}. {advice}")
 
 
 def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
