@@ -49,7 +49,7 @@ def run(
         "*/autopilot/state": f"{elected} || exit 22; {autopilot_state(f'cat {folder}/state')}",
         "*/agent/self": f"""echo '{{"Stats":{{"consul":{{"leader":"{str(leads).lower()}"}}}}}}'""",
         "*/transfer-leader": f"echo {TRANSFER} >> {folder}/calls; {transfer or ':'}",
-        "*/status/leader": f"""{elected} && echo '"10.0.0.1:8300"' || echo '\"\"' """,
+        "*/status/leader": ":",
     }
     fake_curl(folder, api, answers)
     write_program(folder, "consul", f'echo "$CONSUL_HTTP_TOKEN_FILE $*" >> {folder}/calls')
@@ -133,9 +133,10 @@ def test_the_wait_for_an_election_begins_with_the_last_answer(tmp_path: Path) ->
     assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ]") == ([], 16)
 
 
-def test_the_last_server_waits_for_the_others_to_come_back(tmp_path: Path) -> None:
+@pytest.mark.parametrize("gone", ["2", "[12]"], ids=["one", "two"])
+def test_a_server_waits_for_the_others_to_come_back(tmp_path: Path, gone: str) -> None:
     write_state(tmp_path, [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)])
-    answers, elected = "case $name in consul-[12]) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
+    answers, elected = f"case $name in consul-{gone}) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
     assert run(tmp_path, 0, False, answers=answers, elected=elected) == ([], 10)
 
 
