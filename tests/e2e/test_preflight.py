@@ -156,11 +156,12 @@ def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, cons
     consul.kubectl("create", "quota", "team", "--hard=limits.cpu=100")
     with stack.configured(stack.settings | {"image": image}), stack.updating():
         try:
-            wait_until_named(stack, "failed quota: team: must specify limits.cpu")
+            wait_until_named(stack, "warning: FailedCreate: .*failed quota: team: must specify limits.cpu")
             wait_for_status("Set limits.cpu in serverResources and clientResources")
         finally:
             consul.kubectl("delete", "quota", "team")
         wait_for_status(image)
+    assert "Set limits.cpu in serverResources" in stack.update_log.read_text().partition("Diagnostics:")[2]
     stack.up()
     assert consul.uids() == before
 

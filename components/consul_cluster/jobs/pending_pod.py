@@ -1,7 +1,7 @@
 """Say why the pod of a Job does not start.
 
-Pulumi says why a StatefulSet's pod does not, and why a Job's pod is refused or gets no node. It leaves out the reasons
-of a Job's containers, such as an image that does not exist: processPodMessages in its Kubernetes provider.
+Pulumi says why a StatefulSet's pod does not. It leaves out the reasons of a Job's containers, such as an image that
+does not exist (processPodMessages in its Kubernetes provider), and shows a quota's refusal only as progress.
 """
 
 import asyncio
@@ -13,14 +13,14 @@ import pulumi
 
 from consul_cluster.changes.current_context import kubectl
 from consul_cluster.engine.output_values import hook_value
-from consul_cluster.kubernetes.pod_state import obstacle
+from consul_cluster.kubernetes.pod_state import obstacle, with_remedy
 
 # The time between two looks, and the limit of a call of kubectl. Most Jobs end before the first look.
 _SECONDS = 10
 
 
 class PendingPod:
-    """Warns of a Job's pod that is Pending, while the update waits for the Job.
+    """Warns of a Job's pod that is Pending or refused, while the update waits for the Job.
 
     It needs kubectl, with the stack's Kubernetes as its current context.
     """
@@ -33,17 +33,19 @@ class PendingPod:
 
     async def _start(self, args: pulumi.ResourceHookArgs) -> None:
         metadata, spec = await hook_value(args.new_inputs, "metadata"), await hook_value(args.new_inputs, "spec")
-        self._task = asyncio.create_task(_watch(metadata["namespace"], spec))
+        self._task = asyncio.create_task(
+            _watch(metadata["namespace"], metadata["labels"], spec["activeDeadlineSeconds"])
+        )
 
     async def _stop(self, _args: pulumi.ResourceHookArgs) -> None:
         if self._task:
             self._task.cancel()
 
 
-async def _watch(namespace: str, job_spec: Mapping[str, Any]) -> None:
+async def _watch(namespace: str, labels: Mapping[str, str], seconds: float) -> None:
     """Name each kind of reason once, until Kubernetes ends the Job."""
-    labels, named = job_spec["template"]["metadata"]["labels"], set[str]()
-    for _ in range(int(job_spec["activeDeadlineSeconds"]) // _SECONDS):
+    named = set[str]()
+    for _ in range(int(seconds) // _SECONDS):
         await asyncio.sleep(_SECONDS)
         try:
             pod, reason = await asyncio.to_thread(_look, namespace, labels)
@@ -54,26 +56,38 @@ async def _watch(namespace: str, job_spec: Mapping[str, Any]) -> None:
             continue
         kind = reason.partition(":")[0].replace("ImagePullBackOff", "ErrImagePull")
         if kind == "Pulling":
-            pulumi.info(f"The pod {pod} is Pending. {reason}", ephemeral=True)
+            pulumi.info(f"{pod} is Pending. {reason}", ephemeral=True)
         elif kind not in named:
             named.add(kind)
             # One line: until the update ends, Pulumi shows only the first.
-            advice = f"The pod {pod} cannot start, and the update waits for it. To give up, press Ctrl-C."
+            advice = f"{pod} cannot start, and the update waits for it. To give up, press Ctrl-C."
             pulumi.warn(f"{reason.rstrip('.')}. {advice}")
 
 
 def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
-    """Return the name of the Job's pod, and why it is Pending, if it is. Pods of earlier runs are older."""
-    pods = _sorted(namespace, "pods", "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items()))
-    if not pods or pods[-1]["status"]["phase"] != "Pending":
+    """Return how to name the Job's pod, and why it does not start, if it does not. Jobs of earlier runs are older."""
+    jobs = _sorted(namespace, "jobs", _selector(labels))
+    if not jobs:
         return "", ""
-    name = pods[-1]["metadata"]["name"]
-    if reason := obstacle(pods[-1]):
-        return name, reason.removeprefix("script: ")
+    pods = _sorted(namespace, "pods", _selector(jobs[-1]["spec"]["selector"]["matchLabels"]))
+    if not pods:
+        return f"The pod of the Job {jobs[-1]['metadata']['name']}", with_remedy(_last_event(namespace, jobs[-1]))
+    if pods[-1]["status"]["phase"] != "Pending":
+        return "", ""
     # Only an event says that a Secret is missing, or that the pull of an image takes long.
-    events = _sorted(namespace, "events", f"--field-selector=involvedObject.name={name}")
+    reason = obstacle(pods[-1]).removeprefix("script: ") or _last_event(namespace, pods[-1])
+    return f"The pod {pods[-1]['metadata']['name']}", reason
+
+
+def _last_event(namespace: str, subject: Mapping[str, Any]) -> str:
+    """Return the last warning about an object, or that its image is being pulled."""
+    events = _sorted(namespace, "events", f"--field-selector=involvedObject.uid={subject['metadata']['uid']}")
     said = [each for each in events if each["type"] == "Warning" or each["reason"] == "Pulling"]
-    return name, f"{said[-1]['reason']}: {said[-1]['message']}" if said else ""
+    return f"{said[-1]['reason']}: {said[-1]['message']}" if said else ""
+
+
+def _selector(labels: Mapping[str, str]) -> str:
+    return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())
 
 
 def _sorted(namespace: str, kind: str, selector: str) -> Sequence[Mapping[str, Any]]:

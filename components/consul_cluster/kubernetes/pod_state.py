@@ -1,5 +1,6 @@
 """What Kubernetes says about a pod. Pure."""
 
+import re
 from collections.abc import Mapping
 from typing import Any
 
@@ -45,3 +46,10 @@ def obstacle(pod: Mapping[str, Any]) -> str:
     # The state contains a colon only if Kubernetes gives a reason.
     state = pod_state(pod)
     return state if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING) else ""
+
+
+def with_remedy(refusal: str) -> str:
+    """Return Kubernetes' reason to create no pod, and the settings that a quota demands."""
+    # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script
+    demanded = re.findall(r"(?:limits|requests)\.(?:cpu|memory)", refusal.partition("must specify")[2])
+    return f"{refusal}. Set {' and '.join(demanded)} in serverResources and clientResources" if demanded else refusal

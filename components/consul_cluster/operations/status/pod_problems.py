@@ -1,11 +1,10 @@
 """What `consul-cluster status` says about the pods of Jobs and Deployments. Pure."""
 
-import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.identity import NAME_LABEL
-from consul_cluster.kubernetes.pod_state import ENDING, READY, obstacle, pod_state
+from consul_cluster.kubernetes.pod_state import ENDING, READY, obstacle, pod_state, with_remedy
 
 
 def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -27,9 +26,6 @@ def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str
 
 
 def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:
-    """Return why a Job has no pod, and the settings that a quota demands. `events` have the reason FailedCreate."""
+    """Return why a Job has no pod. `events` have the reason FailedCreate."""
     reason = max(events, key=lambda event: event["lastTimestamp"])["message"]
-    # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script
-    demanded = re.findall(r"(?:limits|requests)\.(?:cpu|memory)", reason.partition("must specify")[2])
-    remedy = f". Set {' and '.join(demanded)} in serverResources and clientResources" if demanded else ""
-    return f"Kubernetes refuses the pod of the Job {job}: {reason}{remedy}"
+    return f"Kubernetes refuses the pod of the Job {job}: {with_remedy(reason)}"
