@@ -12,7 +12,7 @@ from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.loopback_cluster import TOKEN, LoopbackCluster, loopback_cluster
 
-DONE = (0, "The ACLs are in place\n")
+DONE = (0, "")
 JWT = ".".join(urlsafe_b64encode(part).decode().rstrip("=") for part in (b'{"alg":"RS256"}', b'{"sub":"a"}', b"secret"))
 
 

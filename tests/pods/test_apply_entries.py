@@ -64,7 +64,7 @@ class Agent(DevAgent):
 
     def applied(self, *entries: Entry, **others: Any) -> dict[str, Entry]:
         """Run the script, which must succeed, and return Consul's entries."""
-        assert self.apply(*entries, **others) == (0, "The config entries are in place\n")
+        assert self.apply(*entries, **others) == (0, "")
         return self.entries()
 
     def refused(self, *entries: Entry, **others: Any) -> str:

@@ -27,7 +27,7 @@ from tests.support.graph import development
 APPLY = shell(SCRIPTS / "apply_peers.sh")
 WATCH = read_program(SCRIPTS / "watch_peers.sh")
 PEERS = {name: {"namespace": name} for name in ("west", "north")}
-DONE = (0, "The peerings and prepared queries are in place\n")
+DONE = (0, "")
 
 
 @pytest.fixture

@@ -82,6 +82,6 @@ write_logins() {
 
 write_all() { choose_management_token && write_policies && write_tokens && delete_policies && write_logins; }
 
-main() { retry "$TIMEOUT" "The ACLs are not in place" write_all && echo "The ACLs are in place"; }
+main() { retry "$TIMEOUT" "The ACLs are not in place" write_all; }
 
 main

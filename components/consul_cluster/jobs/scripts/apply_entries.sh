@@ -124,7 +124,7 @@ apply_entries() {
 main() {
     work=$(mktemp -d) || return
     trap 'rm -r "$work"' EXIT
-    retry "$ENTRIES_TIMEOUT" "The config entries are not in place" apply_entries "$work" && echo "The config entries are in place"
+    retry "$ENTRIES_TIMEOUT" "The config entries are not in place" apply_entries "$work"
 }
 
 main

@@ -36,9 +36,6 @@ write_queries() {
 
 write_all() { choose_management_token && end_peerings && write_queries; }
 
-main() {
-    retry "$ENTRIES_TIMEOUT" "The peerings and prepared queries are not in place" write_all &&
-        echo "The peerings and prepared queries are in place"
-}
+main() { retry "$ENTRIES_TIMEOUT" "The peerings and prepared queries are not in place" write_all; }
 
 main
