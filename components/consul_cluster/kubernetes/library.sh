@@ -142,8 +142,8 @@ raft_servers() {
 }
 
 # `leads SECONDS`: succeed if the agent says within this time that it leads. Without jq: on a busy node, the start of jq 1.6 can take
-# most of the 2 s that a forced deletion leaves.
-leads() { call agent/self --max-time "$1" | grep -q '"leader":"true"'; }
+# most of the 2 s that a forced deletion leaves. The second key tells the statistics from node_meta.
+leads() { call agent/self --max-time "$1" | grep -q '"leader":"true","leader_addr"'; }
 
 # Print how many servers $SERVERS names.
 server_count() { echo $((${SERVERS##*-} + 1)); }

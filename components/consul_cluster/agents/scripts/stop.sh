@@ -43,7 +43,8 @@ main() {
             stop) return 0 ;;
             esac
             is_needed "$found" || { hand_over && return; tried=yes; }
-        # No quorum is left to protect. Without a leader, a server that has restarted may not know the token.
+        # Even the last server waits until elected_by, because the others may come back. Then no quorum is left to protect.
+        # Without a leader, a server that has restarted may not know the token.
         elif [ "$time" -ge "$elected_by" ] || ! listens "$CONSUL_HTTP_ADDR/v1/status/leader"; then
             return 0
         fi

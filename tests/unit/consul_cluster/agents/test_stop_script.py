@@ -1,5 +1,6 @@
 """The servers' preStop script, with a fake Consul that logs the changes, and a clock that takes no time."""
 
+import json
 from collections.abc import Collection
 from pathlib import Path
 
@@ -45,9 +46,10 @@ def run(
     folder: Path, me: int, leads: bool, transfer: str = "", answers: str = "", limit: int = 20, elected: str = ":"
 ) -> tuple[list[str], int]:
     """Stop server `me`, which waits at most `limit` seconds. Each `curl` begins with the shell code `answers`."""
+    agent = {"Stats": {"consul": {"leader": str(leads).lower(), "leader_addr": ""}}, "Meta": {"leader": "true"}}
     api = {
         "*/autopilot/state": f"{elected} || exit 22; {autopilot_state(f'cat {folder}/state')}",
-        "*/agent/self": f"""echo '{{"Stats":{{"consul":{{"leader":"{str(leads).lower()}"}}}}}}'""",
+        "*/agent/self": f"echo '{json.dumps(agent, separators=(',', ':'))}'",
         "*/transfer-leader": f"echo {TRANSFER} >> {folder}/calls; {transfer or ':'}",
         "*/status/leader": ":",
     }
