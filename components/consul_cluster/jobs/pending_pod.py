@@ -1,7 +1,7 @@
 """Say why the pod of a Job does not start.
 
-Pulumi says why a StatefulSet's pod does not. It leaves out the reasons of a Job's containers, such as an image that
-does not exist (processPodMessages in its Kubernetes provider), and shows a quota's refusal only as progress.
+Pulumi says why a StatefulSet's pod does not start. It leaves out the reasons of a Job's containers, such as an image
+that does not exist (processPodMessages in its Kubernetes provider), and shows a quota's refusal only as progress.
 """
 
 import asyncio
@@ -61,17 +61,19 @@ async def _watch(namespace: str, labels: Mapping[str, str], seconds: float) -> N
             named.add(kind)
             # One line: until the update ends, Pulumi shows only the first.
             advice = f"{pod} cannot start, and the update waits for it. To give up, press Ctrl-C."
-            pulumi.warn(f"{reason.rstrip('.')}. {advice}")
+            pulumi.warn(f"{' '.join(reason.split()).rstrip('.')}. {advice}")
 
 
 def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
-    """Return how to name the Job's pod, and why it does not start, if it does not. Jobs of earlier runs are older."""
-    jobs = _sorted(namespace, "jobs", _selector(labels))
+    """Return a phrase that names the newest Job's pod, and what keeps the pod from starting, if anything does."""
+    # The Jobs of a CronJob can have the same labels.
+    jobs = [job for job in _sorted(namespace, "jobs", _selector(labels)) if "ownerReferences" not in job["metadata"]]
     if not jobs:
         return "", ""
     pods = _sorted(namespace, "pods", _selector(jobs[-1]["spec"]["selector"]["matchLabels"]))
     if not pods:
-        return f"The pod of the Job {jobs[-1]['metadata']['name']}", with_remedy(_last_event(namespace, jobs[-1]))
+        refusal = _last_event(namespace, jobs[-1], "reason=FailedCreate")
+        return f"The pod of the Job {jobs[-1]['metadata']['name']}", with_remedy(refusal)
     if pods[-1]["status"]["phase"] != "Pending":
         return "", ""
     # Only an event says that a Secret is missing, or that the pull of an image takes long.
@@ -79,9 +81,10 @@ def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
     return f"The pod {pods[-1]['metadata']['name']}", reason
 
 
-def _last_event(namespace: str, subject: Mapping[str, Any]) -> str:
+def _last_event(namespace: str, subject: Mapping[str, Any], *conditions: str) -> str:
     """Return the last warning about an object, or that its image is being pulled."""
-    events = _sorted(namespace, "events", f"--field-selector=involvedObject.uid={subject['metadata']['uid']}")
+    fields = ",".join((f"involvedObject.uid={subject['metadata']['uid']}", *conditions))
+    events = _sorted(namespace, "events", f"--field-selector={fields}")
     said = [each for each in events if each["type"] == "Warning" or each["reason"] == "Pulling"]
     return f"{said[-1]['reason']}: {said[-1]['message']}" if said else ""
 
