@@ -92,7 +92,7 @@ def create_acl_job(
         environment["REVIEWER"] = pulumi.Output.unsecret(
             reviewer.data.apply(lambda data: fingerprint(json.dumps(data, sort_keys=True)))
         )
-    # A program that succeeds prints nothing: Pulumi shows the log of a failed Job as the error, its first line first.
+    # Pulumi shows the log of a failed Job as the error. It begins with the cause, because a success prints nothing.
     script = Script(
         in_sequence(SCRIPTS / "apply_acls.sh", SCRIPTS / "apply_entries.sh", SCRIPTS / "apply_peers.sh"),
         environment,

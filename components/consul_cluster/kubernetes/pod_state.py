@@ -49,7 +49,7 @@ def obstacle(pod: Mapping[str, Any]) -> str:
 
 
 def with_remedy(refusal: str) -> str:
-    """Return Kubernetes' reason to create no pod, and the settings that a quota demands."""
+    """Return Kubernetes' refusal of a pod. If a quota demands requests or limits, add which settings to set."""
     # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script
     demanded = re.findall(r"(?:limits|requests)\.(?:cpu|memory)", refusal.partition("must specify")[2])
     return f"{refusal}. Set {' and '.join(demanded)} in serverResources and clientResources" if demanded else refusal
