@@ -1,5 +1,7 @@
 """Identifiers of a cluster and its parts: type token, label keys, roles. Pure; policies and the plugin use them."""
 
+from collections.abc import Mapping
+
 PROJECT = "consul-cluster"
 """The Pulumi project: prefix of the settings' keys, and the plugin's package name."""
 
@@ -36,3 +38,8 @@ PEER_WATCH = "peer-watch"
 
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""
+
+
+def selector(labels: Mapping[str, str]) -> str:
+    """Return kubectl's option that selects the objects with these labels."""
+    return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())

@@ -13,6 +13,7 @@ import pulumi
 
 from consul_cluster.changes.current_context import kubectl
 from consul_cluster.engine.output_values import hook_value
+from consul_cluster.identity import selector
 from consul_cluster.kubernetes.pod_state import obstacle, with_remedy
 
 # The time between two looks, and the limit of a call of kubectl. Most Jobs end before the first look.
@@ -67,10 +68,10 @@ async def _watch(namespace: str, labels: Mapping[str, str], seconds: float) -> N
 def _look(namespace: str, labels: Mapping[str, str]) -> tuple[str, str]:
     """Return a phrase that names the newest Job's pod, and what keeps the pod from starting, if anything does."""
     # The Jobs of a CronJob can have the same labels.
-    jobs = [job for job in _sorted(namespace, "jobs", _selector(labels)) if "ownerReferences" not in job["metadata"]]
+    jobs = [job for job in _sorted(namespace, "jobs", selector(labels)) if "ownerReferences" not in job["metadata"]]
     if not jobs:
         return "", ""
-    pods = _sorted(namespace, "pods", _selector(jobs[-1]["spec"]["selector"]["matchLabels"]))
+    pods = _sorted(namespace, "pods", selector(jobs[-1]["spec"]["selector"]["matchLabels"]))
     if not pods:
         refusal = _last_event(namespace, jobs[-1], "reason=FailedCreate")
         return f"The pod of the Job {jobs[-1]['metadata']['name']}", with_remedy(refusal)
@@ -87,10 +88,6 @@ def _last_event(namespace: str, subject: Mapping[str, Any], *conditions: str) ->
     events = _sorted(namespace, "events", f"--field-selector={fields}")
     said = [each for each in events if each["type"] == "Warning" or each["reason"] == "Pulling"]
     return f"{said[-1]['reason']}: {said[-1]['message']}" if said else ""
-
-
-def _selector(labels: Mapping[str, str]) -> str:
-    return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())
 
 
 def _sorted(namespace: str, kind: str, selector: str) -> Sequence[Mapping[str, Any]]:

@@ -15,7 +15,7 @@ from consul_cluster.consul.agent_config import (
     OWN_URL,
     TLS_DIR,
 )
-from consul_cluster.identity import AGENT, CLIENT
+from consul_cluster.identity import AGENT, CLIENT, selector
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
@@ -117,11 +117,6 @@ class Server:
     def _kubectl(self) -> list[str]:
         context = [f"--context={self.context}"] if self.context else []
         return ["kubectl", *context, "--namespace", self.naming.namespace]
-
-
-def selector(labels: Mapping[str, str]) -> str:
-    """Return kubectl's option that selects the objects with these labels."""
-    return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())
 
 
 def server_of(stack: str, cluster: RecordedCluster, context: str | None = None) -> Server:

@@ -7,9 +7,9 @@ from typing import Any
 from consul_cluster.catalog.sidecar import container_name
 from consul_cluster.consul.acl_tokens import GATEWAY_SERVICE
 from consul_cluster.consul.agent_config import MESH_PORT
+from consul_cluster.identity import selector
 from consul_cluster.mesh.envoy import LABELS
 from consul_cluster.operations.peering.sides import Side
-from consul_cluster.operations.server import selector
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, EXPORTS, INTENTIONS
 

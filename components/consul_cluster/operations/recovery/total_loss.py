@@ -7,10 +7,11 @@ from pathlib import Path
 
 import typer
 
+from consul_cluster.identity import selector
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.operations.recovery.completion import wait_until_complete
 from consul_cluster.operations.recovery.minority import EMPTY, look
-from consul_cluster.operations.server import Server, selector, server_of
+from consul_cluster.operations.server import Server, server_of
 from consul_cluster.operations.snapshots.fetch import fetch
 from consul_cluster.operations.snapshots.registrations import Registration
 from consul_cluster.operations.snapshots.restore import restore

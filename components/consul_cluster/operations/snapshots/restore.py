@@ -7,9 +7,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT
+from consul_cluster.identity import AGENT, CLIENT, selector
 from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.server import Server, selector
+from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.registrations import Registration, foreign_nodes
 from consul_cluster.operations.snapshots.save import open_file, save

@@ -11,11 +11,11 @@ from typing import Any
 
 from consul_cluster.changes.record import ACCESSORS, fingerprint_name
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
-from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER
+from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context, selector
+from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
 from consul_cluster.operations.status.last_update import update_problem
 from consul_cluster.operations.status.peer_states import Peerings
 from consul_cluster.operations.status.pod_problems import cannot_start, not_ready, refused_pod
