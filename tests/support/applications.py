@@ -210,8 +210,10 @@ def tokens_of(consul: Consul, service: str) -> list[dict[str, Any]]:
 
 def log_out_dead_pods(consul: Consul) -> str:
     """Run the CronJob that deletes the tokens of dead pods, and return its log."""
-    job = consul.kubectl("create", "job", f"logout-{time.time_ns()}", "--from=cronjob/consul-logout", "--output=name")
-    job = job.strip()
+    # Not `kubectl create job --from`: the CronJob would own that Job, and delete it when a scheduled run succeeds.
+    template = json.loads(consul.kubectl("get", "cronjob/consul-logout", "--output=jsonpath={.spec.jobTemplate}"))
+    manifest = template | {"apiVersion": "batch/v1", "kind": "Job", "metadata": {"generateName": "logout-"}}
+    job = consul.kubectl("create", "--filename=-", "--output=name", stdin=json.dumps(manifest)).strip()
     try:
         wait_for("end of the Job", lambda: consul.kubectl("get", job, "--output=jsonpath={.status.conditions}"), 180)
         return consul.kubectl("logs", job)
