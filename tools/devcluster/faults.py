@@ -4,6 +4,8 @@ Kubernetes recovers killed containers, but not frozen ones. `devcluster up` reco
 """
 
 import signal
+from collections.abc import Generator
+from contextlib import contextmanager
 
 from tools.devcluster import network
 from tools.devcluster.cgroups import Cgroup, send
@@ -13,6 +15,9 @@ from tools.devcluster.machine import Machine
 from tools.devcluster.node import LOCAL_DISK
 from tools.devcluster.plan import Node
 from tools.devcluster.waiting import wait_for
+
+# Two thirds of a busy node: kubelet, containerd and kube-proxy have the weight 1 each.
+_PODS_WEIGHT = 6
 
 
 def kill(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None = None) -> None:
@@ -115,6 +120,19 @@ def fill_disk(cluster: LocalKubernetes, node: str, free_mib: int) -> None:
 def empty_disk(cluster: LocalKubernetes, node: str) -> None:
     """Undo `fill_disk`."""
     _run_on_disk(cluster, node, 'rm "$1/filler"')
+
+
+@contextmanager
+def pods_preferred(cluster: LocalKubernetes) -> Generator[None]:
+    """Raise the CPU weight of each node's pods until the block ends."""
+    groups = [_pods(cluster, node.name) for node in cluster.fleet.nodes]
+    try:
+        for group in groups:
+            group.prefer(_PODS_WEIGHT)
+        yield
+    finally:
+        for group in groups:
+            group.prefer(1)
 
 
 def _run_on_disk(cluster: LocalKubernetes, node: str, script: str, *arguments: str) -> None:

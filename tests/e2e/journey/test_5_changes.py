@@ -9,6 +9,7 @@ from tests.support.journey import under_load
 from tests.support.load import Load
 from tests.support.mesh import roll_out
 from tests.support.operations import consul_cluster, rotate
+from tools.devcluster.faults import pods_preferred
 
 
 @pytest.fixture(autouse=True)
@@ -36,7 +37,9 @@ def test_a_killed_leader_is_replaced_by_an_election(cluster, stack, consul):
 
 @pytest.mark.usefixtures("linearizable")
 def test_a_leader_that_is_deleted_by_force_hands_over(cluster, stack, consul):
-    check_hand_over(Scene.now(cluster, stack, consul), FORCED_DELETION.cause, FORCED_DELETION.hand_over_attempts)
+    # The deletion keeps kubelet and containerd busy. Under both loads, they would starve the leader on a slow machine.
+    with pods_preferred(cluster):
+        check_hand_over(Scene.now(cluster, stack, consul), FORCED_DELETION.cause, FORCED_DELETION.hand_over_attempts)
     consul.wait_healthy()
 
 
