@@ -51,9 +51,14 @@ def second(cluster: LocalKubernetes, stack: Stack, tmp_path_factory: pytest.Temp
 
 def test_an_update_during_a_deletion_is_refused(second: Second) -> None:
     second.consul.consul("kv", "put", "old", "data")
-    # As `pulumi destroy` deletes it.
-    second.consul.kubectl("delete", "statefulset", "consul", "--cascade=foreground", "--wait=false")
-    assert "The StatefulSet consul is being deleted" in second.stack.preview(check=False)
+    # The servers can stop before the preview looks. The finalizer keeps a pod, and so its StatefulSet.
+    second.consul.kubectl("patch", "pod/consul-0", "--patch", '{"metadata": {"finalizers": ["example.com/hold"]}}')
+    try:
+        # As `pulumi destroy` deletes it.
+        second.consul.kubectl("delete", "statefulset", "consul", "--cascade=foreground", "--wait=false")
+        assert "The StatefulSet consul is being deleted" in second.stack.preview(check=False)
+    finally:
+        second.consul.kubectl("patch", "pod/consul-0", "--patch", '{"metadata": {"finalizers": null}}')
     second.consul.kubectl("wait", "--for=delete", "statefulset/consul", "--timeout=180s", timeout=200)
     second.stack.up()
     second.consul.wait_healthy()
