@@ -65,8 +65,8 @@ E2E_PRODUCTION: dict[str, Any] = {
     "serviceTokens": ["web"],
 }
 
-# On 31 December only: tests run the Jobs of snapshots themselves.
-RARE_SNAPSHOTS: dict[str, Any] = {"snapshotSchedule": "0 0 31 12 *", "snapshotTestSchedule": "0 0 31 12 *"}
+# On 29 February only: tests run the Jobs of snapshots themselves.
+RARE_SNAPSHOTS: dict[str, Any] = {"snapshotSchedule": "0 0 29 2 *", "snapshotTestSchedule": "0 0 29 2 *"}
 SNAPSHOTS_ON_CLAIM: dict[str, Any] = RARE_SNAPSHOTS | {"snapshotClaim": "snapshots"}
 
 DEVELOPMENT: dict[str, Any] = {
