@@ -24,8 +24,8 @@ from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.rotation.tokens import rotate_tokens
 from consul_cluster.operations.server import Server, server_of
 from consul_cluster.operations.snapshots.changes import changed_keys, missing_services, other_changes
-from consul_cluster.operations.snapshots.dialed_peers import dial_again
 from consul_cluster.operations.snapshots.fetch import fetch as fetch_snapshot
+from consul_cluster.operations.snapshots.peer_connections import connect_again
 from consul_cluster.operations.snapshots.restore import restore as restore_snapshot
 from consul_cluster.operations.snapshots.save import file_name
 from consul_cluster.operations.snapshots.save import save as save_snapshot
@@ -190,8 +190,8 @@ def restore(
     """Replace all data of the Consul cluster with FILE, or restore only the keys that begin with PREFIX.
 
     The command first restores FILE in a temporary server, and shows which keys, services and tokens would change. Then
-    it saves the current data in the directory of FILE, as STACK-before-TIME.snap. If a peer stays silent after the
-    restore, it restarts the leader.
+    it saves the current data in the directory of FILE, as STACK-before-TIME.snap. If the cluster has peers, a
+    restore of all data ends with a restart of the leader.
     """
     # `consul kv export` would return the keys with another prefix.
     if prefix is not None and not fits_url(prefix):
@@ -223,7 +223,7 @@ def restore(
             restore_snapshot(server, cluster, file, registrations, backup)
         print(f"Restored {replaced} from {file} in stack {stack}. The previous data is in {backup}", flush=True)
         if not prefix:
-            dial_again(server, cluster)
+            connect_again(server, cluster)
 
 
 @app.command()
