@@ -251,10 +251,13 @@ def ticking(pair: Pair, seconds: float = 200) -> Generator[dict[str, Lag]]:
 
 def _lag(seen: list[list[int]], written: list[int], began: int) -> Lag:
     lag, newest = Lag(), began
+    starts = {instance: instance for instance in written}
     for time, *instances in seen:
         lag.gap = max(lag.gap, time - newest)
         newest = max([newest, *instances])
         for instance in instances:
-            if (successor := bisect_right(written, instance)) < len(written):
+            # A write that timed out counts from its first report: a frozen leader passes it on when it thaws.
+            start = starts.setdefault(instance, time)
+            if (successor := bisect_right(written, start)) < len(written):
                 lag.stale = max(lag.stale, time - written[successor])
     return lag
