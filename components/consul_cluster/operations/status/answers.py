@@ -13,6 +13,7 @@ from consul_cluster.changes.record import ACCESSORS, fingerprint_name
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.jobs import SCRIPTS
+from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
@@ -24,11 +25,12 @@ from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.settings.generations import GOSSIP_KEYS
 
-# Kubernetes tries for half a minute to reach a node that is gone.
-_TIMEOUT_SECONDS = 10
+# For Kubernetes' API, and for a pod that is not ready: Kubernetes tries for 30 s to reach a node that is gone.
+_SHORT_TIMEOUT_SECONDS = 10
 
-# The pre-flight check's look at the servers ends within 20 s, also if one does not answer.
-_PREFLIGHT_TIMEOUT_SECONDS = 30
+# For Pulumi, and for a pod that is ready or has answered: on a busy machine, parallel calls slow each other down.
+# The pre-flight check also needs up to 20 s if a server does not answer.
+_LONG_TIMEOUT_SECONDS = 60
 
 # Each call runs a `kubectl`.
 _CALLS_AT_ONCE = 16
@@ -115,7 +117,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     cluster.
     """
     naming = cluster.naming
-    server = Server(naming, timeout_seconds=_TIMEOUT_SECONDS)
+    server = Server(naming, timeout_seconds=_SHORT_TIMEOUT_SECONDS)
     listed = server.objects("pods,jobs,cronjobs", selector({INSTANCE_LABEL: naming.name}))
     every_pod = _by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
@@ -132,8 +134,9 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     for_peers = [name for name in (naming.gateway, naming.peer_watch) if name in cluster.deployments]
     workload_problems += not_ready(every_pod, for_peers)
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
-        update = pool.submit(update_problem, stack, _TIMEOUT_SECONDS)
-        answers = dict(zip(pods, pool.map(_ask_pod, [replace(server, pod=pod) for pod in pods]), strict=True))
+        update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
+        asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
+        answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
         agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
         stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
         servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
@@ -141,7 +144,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             return Answers(pods, agents, stopped, workload_problems, cron_jobs, formed, update_problem=update.result())
         # The leader, or else one with much data: others may know nothing about the cluster.
         best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
-        server = replace(server, pod=best)
+        server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
         check_context(stack, cluster, server.run(CA_CERTIFICATES))
         members = pool.submit(_members, server)
         raft_peers = pool.submit(_raft_peers, server)
@@ -178,6 +181,10 @@ def _refused_pods(server: Server, listed: Mapping[str, Mapping[str, Any]]) -> It
 
 def _by_name(objects: Sequence[dict[str, Any]], kind: str) -> dict[str, dict[str, Any]]:
     return {item["metadata"]["name"]: item for item in objects if item["kind"] == kind}
+
+
+def _timeout_seconds(pod: Mapping[str, Any]) -> int:
+    return _LONG_TIMEOUT_SECONDS if pod_state(pod) == READY else _SHORT_TIMEOUT_SECONDS
 
 
 def _ask_pod(server: Server) -> AgentAnswer | str:
@@ -244,8 +251,7 @@ def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], p
     """Return what a part of the pre-flight check finds; None if it fails."""
     environment = "".join(f"export {key}={shlex.quote(value)}\n" for key, value in _environment(cluster, pods).items())
     with suppress(OperationError):
-        patient = replace(server, timeout_seconds=_PREFLIGHT_TIMEOUT_SECONDS)
-        return patient.run(environment + _PREFLIGHT, part).splitlines()
+        return server.run(environment + _PREFLIGHT, part).splitlines()
     return None
 
 

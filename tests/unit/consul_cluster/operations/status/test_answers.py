@@ -26,9 +26,18 @@ LINES = [json.dumps(SELF), "Dec 20 02:25:55 2027 GMT", "CN=consul", "/dev/vda 26
 
 
 def pods(*names: str) -> str:
-    """Return what Kubernetes answers about the pods of servers."""
+    """Return what Kubernetes answers about the pods of servers. Only the first server is ready."""
     labels = {"app.kubernetes.io/name": "consul", "app.kubernetes.io/component": "server"}
-    return json.dumps({"items": [{"kind": "Pod", "metadata": {"name": name, "labels": labels}} for name in names]})
+    ready = {"conditions": [{"type": "Ready", "status": "True"}]}
+    items = [
+        {
+            "kind": "Pod",
+            "metadata": {"name": name, "labels": labels},
+            "status": {"phase": "Running"} | (ready if name == "consul-0" else {}),
+        }
+        for name in names
+    ]
+    return json.dumps({"items": items})
 
 
 @pytest.fixture
@@ -79,6 +88,20 @@ def test_an_agent_that_does_not_answer_its_api_has_no_answer(answers: dict[str, 
     answers["consul-1"] = "stopped\n"
     found = ask("blue", CLUSTER)
     assert ([*found.agents], found.stopped) == (["consul-2"], ["consul-1"])
+
+
+def test_on_a_busy_machine_the_command_waits_for_the_pods_that_are_ready(
+    answers: dict[str, Any], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    run = Server.run
+
+    def run_in_20_seconds(server: Server, script: str, *arguments: str) -> str:
+        if server.timeout_seconds < 20:
+            raise OperationError("timed out")
+        return run(server, script, *arguments)
+
+    monkeypatch.setattr(Server, "run", run_in_20_seconds)
+    assert [*ask("blue", CLUSTER).agents] == ["consul-0"]
 
 
 def test_without_an_answer_of_a_server_kubernetes_still_tells_the_pods(answers: dict[str, Any]) -> None:
