@@ -9,7 +9,7 @@ from tests.support.consul import Consul
 from tests.support.mesh import STORES, no_call_fails, with_mesh
 from tests.support.settings import E2E_DEVELOPMENT, REGISTERING
 from tests.support.stack import Stack
-from tests.support.writes import writes
+from tests.support.writes import WRITE_TIMEOUT_SECONDS, writes
 
 # The last release must know each of these settings. The fixture `upgrade` adds newer ones.
 EVERYTHING = with_mesh(E2E_DEVELOPMENT | REGISTERING, db=["web", "batch"], web=["edge"]) | {
@@ -35,7 +35,9 @@ class Upgrade(NamedTuple):
 
 
 @contextmanager
-def under_load(stack: Stack, consul: Consul, apps: Consul, mesh: Consul) -> Generator[None]:
+def under_load(
+    stack: Stack, consul: Consul, apps: Consul, mesh: Consul, write_timeout_seconds: int = WRITE_TIMEOUT_SECONDS
+) -> Generator[None]:
     """Check that the block loses no write, no lock, no instance and no call in the mesh."""
-    with writes(stack, consul), no_call_fails(mesh), unharmed(consul, apps):
+    with writes(stack, consul, write_timeout_seconds), no_call_fails(mesh), unharmed(consul, apps):
         yield

@@ -12,11 +12,14 @@ from tests.support.stack import Stack
 # holds a call for up to 7 s during an election (rpc_hold_timeout).
 LONGEST_GAP_SECONDS = 10
 
+# Longer than the allowed gap, so that a write that hangs fails the test.
+WRITE_TIMEOUT_SECONDS = 3 * LONGEST_GAP_SECONDS
+
 # Prints a line for each acknowledged write: its number and the time. After a refused one, Consul's error and the time.
 WRITER = """
 i=0
 while :; do
-    if answer=$(curl --silent --show-error --fail-with-body --connect-timeout 30 --cacert /tls/ca.pem \
+    if answer=$(curl --silent --show-error --fail-with-body --max-time "$TIMEOUT" --cacert /tls/ca.pem \
         --header @/acl/header --request PUT --data "$i" "$SERVERS/v1/kv/written/$i"); then
         echo "$i $(date +%s)"
         i=$((i + 1))
@@ -29,8 +32,8 @@ done
 
 
 @contextmanager
-def writes(stack: Stack, consul: Consul) -> Generator[None]:
-    """Write continuously through the servers' HTTPS Service.
+def writes(stack: Stack, consul: Consul, write_timeout_seconds: int = WRITE_TIMEOUT_SECONDS) -> Generator[None]:
+    """Write continuously through the servers' HTTPS Service. Retry a write that times out.
 
     At the end, check that every acknowledged write is stored, and that there was no long gap between two writes.
     """
@@ -45,7 +48,7 @@ def writes(stack: Stack, consul: Consul) -> Generator[None]:
         "writer",
         ["sh", "-c", WRITER],
         labels=INSIDE,
-        env={"SERVERS": outputs["httpsAddress"]},
+        env={"SERVERS": outputs["httpsAddress"], "TIMEOUT": str(write_timeout_seconds)},
         volumes={
             "/tls": {"secret": {"secretName": outputs["secretName"]}},
             "/acl": {"secret": {"secretName": "writer"}},

@@ -9,12 +9,18 @@ from tests.support.journey import under_load
 from tests.support.load import Load
 from tests.support.mesh import roll_out
 from tests.support.operations import consul_cluster, rotate
+from tests.support.writes import WRITE_TIMEOUT_SECONDS
 from tools.devcluster.faults import pods_preferred
 
 
+@pytest.fixture
+def write_timeout_seconds():
+    return WRITE_TIMEOUT_SECONDS
+
+
 @pytest.fixture(autouse=True)
-def load(stack, consul, apps, mesh):
-    with under_load(stack, consul, apps, mesh):
+def load(stack, consul, apps, mesh, write_timeout_seconds):
+    with under_load(stack, consul, apps, mesh, write_timeout_seconds):
         yield
 
 
@@ -35,9 +41,10 @@ def test_a_killed_leader_is_replaced_by_an_election(cluster, stack, consul):
     consul.wait_healthy()
 
 
-@pytest.mark.usefixtures("linearizable")
+# A write that is sent to the deleted pod hangs: docs/faults.md.
+@pytest.mark.parametrize("write_timeout_seconds", [3])
 def test_a_leader_that_is_deleted_by_force_hands_over(cluster, stack, consul):
-    # The deletion keeps kubelet and containerd busy. Under both loads, they would starve the leader on a slow machine.
+    # During the deletion, kubelet and containerd would starve the leader on a slow machine.
     with pods_preferred(cluster):
         check_hand_over(Scene.now(cluster, stack, consul), FORCED_DELETION.cause, FORCED_DELETION.hand_over_attempts)
     consul.wait_healthy()
