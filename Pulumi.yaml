@@ -185,6 +185,15 @@ config:
   registerPods:
     description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
     default: false
+  registrationResources:
+    description: The resource requests and limits of the sidecar that registers a pod, which replace the default as a whole. Set them if a LimitRange refuses the default
+    default:
+      requests:
+        cpu: 20m
+        memory: 16Mi
+      limits:
+        cpu: 500m
+        memory: 64Mi
   chartNamespace:
     type: string
     description: The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs

@@ -16,6 +16,9 @@ COMPONENT_LABEL = "app.kubernetes.io/component"
 AGENT = "consul"
 """The value of NAME_LABEL for agents, and the name of their container. Jobs use other values."""
 
+ENVOY = "consul-envoy"
+"""The name of Envoy's container in a pod of the mesh."""
+
 SERVER = "server"
 CLIENT = "client"
 """Values of COMPONENT_LABEL: the two roles of an agent."""

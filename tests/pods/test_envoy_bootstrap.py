@@ -1,5 +1,6 @@
 """A real Envoy accepts the bootstrap that a sidecar writes, and checks the application as the annotation says."""
 
+import json
 import re
 import ssl
 import subprocess
@@ -34,7 +35,10 @@ def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
     environment = {each["name"]: each.get("value", "") for each in register["env"]}
     environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder)} | pod
     jq = [*debian_program("jq"), "--null-input"]
-    inputs = subprocess.check_output([*jq, annotations], env=environment) + b'{"Node": {"Datacenter": "dc1"}}'
+    inputs = (
+        subprocess.check_output([*jq, "--arg", "role", "mesh", annotations], env=environment)
+        + b'{"Node": {"Datacenter": "dc1"}}'
+    )
     named = {"file": "envoy", "proxy": "web-1", "ca": "", "header": ""}
     options = [word for name, value in named.items() for word in ("--arg", name, value)]
     command = [*jq, *options, "--argjson", "template", template, program]
@@ -42,6 +46,10 @@ def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
     for name in ("client.yaml", "xds.yaml", "ca.yaml"):
         (folder / name).write_text("resources: []")
     return [envoy(), *proxy["command"][1:]]
+
+
+def probed(**probe: object) -> str:
+    return json.dumps([{"name": "web", "readinessProbe": probe}])
 
 
 def test_the_image_of_the_tests_has_the_version_of_its_envoy() -> None:
@@ -54,6 +62,9 @@ def test_the_image_of_the_tests_has_the_version_of_its_envoy() -> None:
         {"PORT": ""},
         {"POD_IP": "fd00::1"},
         *({"CHECK": check} for check in ("http", ':81/a"b#c?d=@E@', "https:443/a", "grpc", "gRPC:81/shop.Cart")),
+        {"POD_IP": "fd00::1", "CONTAINERS": probed(httpGet={"port": 81}, successThreshold=2)},
+        {"CONTAINERS": probed(httpGet={"port": 80, "httpHeaders": [{"name": "Cookie", "value": "a=100%"}]})},
+        {"CONTAINERS": probed(grpc={"port": 81})},
     ],
     ids=str,
 )
@@ -104,7 +115,7 @@ def test_envoy_follows_the_health_of_the_application(tmp_path: Path, check: str,
     def flags() -> str:
         ask = ["curl", "--silent", "--unix-socket", "admin.sock", "http://envoy/clusters"]
         said = subprocess.run(ask, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
-        return "".join(re.findall("^application::.*::health_flags::(.*)", said, re.MULTILINE))
+        return "".join(re.findall("^application-0::.*::health_flags::(.*)", said, re.MULTILINE))
 
     healthy = Event()
     with application(healthy, tmp_path) as port:

@@ -22,9 +22,9 @@ NEVER_CHECKED = DEFINITION.replace('Interval: "2s"', 'Interval: "87600h"')
 
 
 @contextmanager
-def sidecar(agent: DevAgent, definition: str) -> Generator[subprocess.Popen[bytes]]:
+def sidecar(agent: DevAgent, definition: str, clients: str = "127.0.0.1\n") -> Generator[subprocess.Popen[bytes]]:
     """Run the script, with the files that it gets from Kubernetes and from its login."""
-    files = {"clients": "127.0.0.1\n", "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
+    files = {"clients": clients, "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
     for name, text in files.items():
         (agent.folder / name).write_text(text)
     command = ["sh", "-c", PROGRAM, *ARGUMENTS, definition]
@@ -44,9 +44,7 @@ def status(agent: DevAgent) -> str | None:
 def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_crashed(tmp_path: Path) -> None:
     with dev_agent(tmp_path, data_dir=str(tmp_path / "data")) as agent, sidecar(agent, NEVER_CHECKED) as script:
         wait_for("registration", lambda: ": passing" in (tmp_path / "log").read_text())
-        # The registration becomes older than five rounds of a second.
-        time.sleep(10)
-        # The client is back between two of the sidecar's calls.
+        # The client is back before the sidecar has noticed its crash.
         script.send_signal(signal.SIGSTOP)
         agent.process.kill()
         agent.process.wait()
@@ -63,3 +61,37 @@ def test_a_failed_check_without_output_makes_the_instance_critical(tmp_path: Pat
     ):
         wait_for("sidecar that accepts the failure", lambda: "not checked yet" in (tmp_path / "log").read_text(), 30)
         assert status(agent) == "critical"
+
+
+def test_an_idle_sidecar_makes_few_calls_and_reacts_at_once(tmp_path: Path) -> None:
+    def looked_at() -> int:
+        return (tmp_path / "error").stat().st_mtime_ns
+
+    with dev_agent(tmp_path) as agent, sidecar(agent, NEVER_CHECKED, "127.0.0.1\n127.0.0.2\n") as script:
+        wait_for("registration", lambda: status(agent) == "passing")
+        # Rounds of 1 and 4 s, and then one of 15 s.
+        time.sleep(10)
+        before = looked_at()
+        time.sleep(5)
+        assert looked_at() == before
+        agent.api.put("agent/service/deregister/web-1").raise_for_status()
+        wait_for("new registration", lambda: status(agent) == "passing", 5)
+        time.sleep(10)
+        script.send_signal(signal.SIGUSR1)
+        wait_for("deregistration", lambda: "is deregistered" in (tmp_path / "log").read_text(), 5)
+
+
+def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path) -> None:
+    def maintain(**parameters: str) -> None:
+        agent.api.put("agent/service/maintenance/web-1", params=parameters).raise_for_status()
+
+    with dev_agent(tmp_path) as agent:
+        with sidecar(agent, NEVER_CHECKED):
+            wait_for("registration", lambda: status(agent) == "passing")
+            maintain(enable="true", reason="a\nrepair")
+            wait_for("catalog", lambda: "repair" in agent.api.get("health/checks/web").text)
+        with sidecar(agent, NEVER_CHECKED):
+            wait_for("message", lambda: "in maintenance: a repair" in (tmp_path / "log").read_text())
+            assert status(agent) == "maintenance"
+            maintain(enable="false")
+            assert status(agent) == "passing"

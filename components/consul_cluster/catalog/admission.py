@@ -11,13 +11,16 @@ from pydantic.alias_generators import to_camel
 
 from consul_cluster.catalog.annotation_rules import (
     CHANGES_PODS,
+    CONTAINERS,
     PORT,
-    VARIABLES,
     Validation,
     is_in,
     joins_mesh,
+    variables,
 )
-from consul_cluster.catalog.sidecar import DRAIN_SECONDS, Sidecar
+from consul_cluster.catalog.containers import as_json, running_containers
+from consul_cluster.catalog.sidecar import Sidecar
+from consul_cluster.identity import ENVOY
 
 
 def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:
@@ -54,13 +57,12 @@ def mesh_spec(namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str
 def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, first: str, *more: str) -> dict[str, Any]:
     """Return the spec of a policy that adds containers from the index `first` on.
 
-    It parses no value, because it runs before the checks.
+    It parses no value, because it runs before the checks. A pod that has the containers, such as a copy of another
+    pod, only gets the description of its own containers.
     """
     names = [container["name"] for container in sidecar.init_containers]
-    conditions = {
-        "annotated": wanted,
-        "without-sidecar": f"!object.spec.?initContainers.orValue([]).exists(each, each.name in {names})",
-    }
+    has_sidecar = f"object.spec.?initContainers.orValue([]).exists(each, each.name in {names})"
+    described = as_json(f"{running_containers('object.spec')}.filter(each, each.name != '{ENVOY}')")
     paths = [f"'/spec/initContainers/' + string({first} + {index})" for index in range(len(names))]
     containers = (
         _add(path, _literal(each)) for path, each in zip(paths, manifest(sidecar.init_containers), strict=True)
@@ -70,18 +72,18 @@ def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, fir
     patches = [
         f"{_create('spec', 'initContainers', '[]')} + {_list(containers)}",
         f"{_create('spec', 'volumes', '[]')} + {_list(volumes)}",
-        _delay_stop(manifest(sidecar.lifecycle)),
+        _delay_stop(manifest(sidecar.lifecycle)["preStop"]["sleep"]["seconds"]),
         # If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
         f"has(object.spec.resources) ? {_list(removals)} : []",
         *more,
     ]
+    additions = " + ".join(f"({patch})" for patch in patches)
+    expression = f"[{_add(_path('annotations', CONTAINERS), described)}] + ({has_sidecar} ? [] : {additions})"
     return {
-        **_matching(namespaces, [_PODS], conditions),
+        **_matching(namespaces, [_PODS], {"annotated": wanted}),
         "reinvocationPolicy": "Never",
         # One mutation, so that a pod gets all or nothing. An ApplyConfiguration may not contain a container's command.
-        "mutations": [
-            {"patchType": "JSONPatch", "jsonPatch": {"expression": " + ".join(f"({patch})" for patch in patches)}}
-        ],
+        "mutations": [{"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}],
     }
 
 
@@ -89,7 +91,7 @@ def validating_spec(namespaces: Sequence[str], validations: Iterable[Validation]
     """Return the spec of a policy that checks pods and the pod templates of workloads."""
     return {
         **_matching(namespaces, [_PODS, *_WORKLOADS], {"changes-pods": CHANGES_PODS}),
-        "variables": _named(VARIABLES),
+        "variables": _named(variables()),
         "validations": [*validations],
     }
 
@@ -133,21 +135,28 @@ def _create(parent: str, field: str, empty: str) -> str:
 
 def _set(field: str, values: dict[str, str]) -> str:
     """Return the expression for the patches that set labels or annotations."""
-    paths = {f"/metadata/{field}/{key.replace('/', '~1')}": value for key, value in values.items()}
-    return _list(_add(_literal(path), _literal(value)) for path, value in paths.items())
+    return _list(_add(_path(field, key), _literal(value)) for key, value in values.items())
+
+
+def _path(field: str, key: str) -> str:
+    """Return the expression for the path of a label or an annotation."""
+    return _literal(f"/metadata/{field}/{key.replace('/', '~1')}")
 
 
 def _list(items: Iterable[str]) -> str:
     return f"[{', '.join(items)}]"
 
 
-def _delay_stop(lifecycle: dict[str, Any]) -> str:
-    """Return the expression for the patches that give containers without a preStop hook this one, and time for it."""
-    grace, path = "terminationGracePeriodSeconds", "'/spec/containers/' + string(index) + '/lifecycle'"
-    whole, hook = _add(path, _literal(lifecycle)), _add(f"{path} + '/preStop'", _literal(lifecycle["preStop"]))
+def _delay_stop(seconds: int) -> str:
+    """Return the expression for the patches that give containers without a preStop hook one that sleeps.
+
+    It takes at most half of the grace period. Extending that immutable field would fail a second `kubectl apply`.
+    """
+    grace, path = "object.spec.terminationGracePeriodSeconds", "'/spec/containers/' + string(index) + '/lifecycle'"
+    sleep = f"{{'sleep': {{'seconds': {grace} < {2 * seconds} ? {grace} / 2 : {seconds}}}}}"
+    whole, hook = _add(path, f"{{'preStop': {sleep}}}"), _add(f"{path} + '/preStop'", sleep)
     hooks = f"transformList(index, each, !each.?lifecycle.preStop.hasValue(), has(each.lifecycle) ? {hook} : {whole})"
-    longer = _add(f"'/spec/{grace}'", f"object.spec.{grace} + {DRAIN_SECONDS}")
-    return f"object.spec.{grace} == 0 ? [] : object.spec.containers.{hooks} + [{longer}]"
+    return f"{grace} < 2 ? [] : object.spec.containers.{hooks}"
 
 
 def _add(path: str, value: str) -> str:

@@ -7,8 +7,9 @@ They use only functions of Kubernetes 1.30: an error in them would hide the mess
 import json
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.catalog.containers import running_containers
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.identity import AGENT, ENVOY, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
@@ -16,6 +17,12 @@ PREFIX = f"{PROJECT}/"
 ANNOTATIONS = ("port", "check", "tags", "meta", "mesh")
 PORT = f"{PREFIX}port"
 MESH = f"{PREFIX}mesh"
+CONTAINERS = f"{PREFIX}containers"
+"""The annotation in which the admission policy describes the pod's containers: containers.py."""
+
+CHART_INJECT = "consul.hashicorp.com/connect-inject"
+"""The annotation by which the official chart adds Envoy. It has no effect here."""
+_OF_THE_CHART = (CHART_INJECT, "consul.hashicorp.com/connect-service-upstreams")
 
 _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 # Control characters and spaces, except tabs, line breaks and the ordinary space.
@@ -52,13 +59,22 @@ def is_in(namespaces: Sequence[str]) -> str:
 CHANGES_PODS = f"oldObject == null || {_POD} != {_POD.replace('object', 'oldObject')}"
 """Whether a request creates an object or changes its pod template. Nothing else may be refused, such as scaling."""
 
-VARIABLES = {
-    "pod": _POD,
-    "annotations": "variables.pod.?metadata.annotations.orValue({})",
-    "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
-    "meshed": joins_mesh("variables.annotations"),
-    **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
-}
+
+def variables() -> dict[str, str]:
+    """Return the expressions that the rules use by name. Each may use those before it."""
+    last = "item.split('=')[size(item.split('=')) - 1].trim()"
+    return {
+        "pod": _POD,
+        "annotations": "variables.pod.?metadata.annotations.orValue({})",
+        "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
+        "meshed": joins_mesh("variables.annotations"),
+        **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
+        "containers": running_containers("variables.pod.spec"),
+        "hasEnvoy": f"variables.containers.exists(each, each.name == '{ENVOY}')",
+        "numbers": f"{_plain_items('port')}.map(item, {last}).map(item, {_number('item')})",
+        "checked": "(variables.check.trim().lowerAscii().split('/')[0] + ':').split(':')[1]",
+    }
+
 
 Validation = dict[str, str]
 
@@ -73,20 +89,26 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validatio
         )
     ports, pairs = _plain_items("port"), _items("meta")
     single = _matches("variables.port.trim()", _NUMBER)
-    named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')})"
-    same = "[0, 1].exists(side, item.split('=')[side].trim() == other.split('=')[side].trim())"
-    distinct = f"{ports}.all(item, {ports}.exists_one(other, {same}))"
+    named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')} || {_is_port_name('item')})"
+    same = "item.split('=')[0].trim() == other.split('=')[0].trim()"
+    distinct = (
+        f"{ports}.all(item, {ports}.exists_one(other, {same})) "
+        "&& variables.numbers.all(item, variables.numbers.exists_one(other, other == item))"
+    )
     yield _annotation(
         "port",
         f"!({_HAS_PORT}) || {single} || size({ports}) > 0 && {named} && {distinct}",
-        "a number from 1 to 65535, or different ports with lower-case names, such as http=8080, metrics=9090",
+        "a number from 1 to 65535, the name of a port of a container, or different ports with lower-case names, "
+        "such as http=8080, metrics=9090",
+    )
+    formed = _matches(
+        "variables.check.trim().lowerAscii()", f"tcp(:{LABEL})?|(https?|grpc)?(:{LABEL})?(/|/[!-.0-~][!-~]*)?"
     )
     yield _annotation(
         "check",
-        _matches(
-            "variables.check.trim().lowerAscii()", f"tcp(:{_NUMBER})?|(https?|grpc)?(:{_NUMBER})?(/|/[!-.0-~][!-~]*)?"
-        ),
-        "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health",
+        f"{formed} && ({_matches('variables.checked', f'|{_NUMBER}')} || {_is_port_name('variables.checked')})",
+        "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health. "
+        "A port is a number, or the name of a port of a container",
     )
     yield _annotation(
         "tags",
@@ -125,13 +147,14 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     envoys = f"{MESH_PORT}|{STATUS_PORT}"
     yield _annotation(
         "port",
-        f"!variables.meshed || !variables.port.contains('=') && !{_matches('variables.port.trim()', envoys)}",
-        f"in the mesh one number, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
+        f"!variables.meshed || {_matches('variables.port.trim()', '[a-z0-9-]*')} "
+        f"&& !variables.numbers.exists(item, {_matches('item', envoys)})",
+        f"in the mesh one port, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
     )
     upstreams = _plain_items("mesh")
     port = "item.split(':')[1].trim()"
     # A check of Envoy's own ports would pass although the application is dead.
-    checked = "(variables.check.trim().split('/')[0] + ':').split(':')[1]"
+    checked = _number("variables.checked")
     yield _annotation(
         "check",
         f"!variables.meshed || !{_matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
@@ -141,7 +164,7 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
     formed = f"{_matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
     reserved = _matches("item", f"({naming.reserved_services}) *:.*")
-    free = f"!{_matches(port, envoys)} && {port} != variables.port.trim() && !{reserved}"
+    free = f"!{_matches(port, envoys)} && !({port} in variables.numbers) && !{reserved}"
     same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
     yield _annotation(
         "mesh",
@@ -155,14 +178,26 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     yield _validation(
         f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
         f"'the pod has the annotation {MESH}, but has no Envoy: try again when pulumi up has ended. If you "
-        "add sidecars yourself, use those of mesh_sidecar, with its labels'",
+        "add sidecars yourself, use those of mesh_sidecar, with its labels. If the pod is a copy of another, remove "
+        "the containers and volumes consul-*'",
+    )
+    # The label closes the pod's ports.
+    yield _validation(
+        f"!({joins_mesh('variables.pod.?metadata.labels.orValue({})')}) || variables.meshed || variables.hasEnvoy",
+        f"'label {MESH} cannot be used: it closes the ports of the pod, and adds no Envoy. Write it as an annotation'",
+    )
+    yield _validation(
+        "variables.meshed || variables.mesh == '' || !variables.hasEnvoy",
+        f"'annotation {MESH} = false cannot be used with the container {ENVOY}. If the pod is a copy of another, "
+        f"remove the containers and volumes consul-*, and the label {MESH}'",
     )
 
 
 def warnings() -> Iterator[Validation]:
     """Yield the validations that find likely mistakes. Such a pod may be meant for a cluster of a later version."""
     known = [f"{PREFIX}{name}" for name in ANNOTATIONS]
-    unknown = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}') && !(key in {known}))"
+    ours = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}') && key != '{CONTAINERS}')"
+    unknown = f"{ours}.filter(key, !(key in {known}))"
     yield _validation(
         f"size({unknown}) == 0",
         f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'",
@@ -176,6 +211,38 @@ def warnings() -> Iterator[Validation]:
         f"variables.meshed || !({joins_mesh(own)})",
         f"'no pod is in the mesh: the pod template needs the annotation {MESH}'",
     )
+    labelled = f"{known}.filter(key, key != '{MESH}' && key in variables.pod.?metadata.labels.orValue({{}}))"
+    yield _validation(f"size({labelled}) == 0", f"'label ' + {labelled}[0] + ' is ignored: write it as an annotation'")
+    left = f"{[*_OF_THE_CHART]}.filter(key, variables.annotations[?key].orValue('false') != 'false')"
+    yield _validation(
+        f"variables.meshed || size({left}) == 0",
+        f"'annotation ' + {left}[0] + ' is ignored, and the pod gets no Envoy: use the annotation {MESH}'",
+    )
+    unfollowed = (
+        "variables.containers.filter(each, each.?readinessProbe.exec.hasValue() "
+        "|| each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())"
+    )
+    yield _validation(
+        f"!({_HAS_PORT}) || variables.check.trim() != '' || size({unfollowed}) == 0",
+        f"'Consul cannot follow the readiness probe of the container ' + string({unfollowed}[0].name) + ', which has "
+        f"a command or a host, so the pod gets calls while it is not ready. Set the annotation {PREFIX}check'",
+    )
+
+
+def _is_port_name(text: str) -> str:
+    """Return the expression for whether a container has a port with this name."""
+    return f"size({_ports_named(text)}) > 0"
+
+
+def _number(port: str) -> str:
+    """Return the expression for the number of a port that may be given by its name, as a string."""
+    return f"({_ports_named(port)} + [{port}])[0]"
+
+
+def _ports_named(text: str) -> str:
+    found = f"each.?ports.orValue([]).filter(port, port.?name.orValue(' ') == {text})"
+    numbers = f"variables.containers.map(each, {found}).filter(ports, size(ports) > 0)"
+    return f"{numbers}.map(ports, string(ports[0].containerPort))"
 
 
 def _items(name: str) -> str:

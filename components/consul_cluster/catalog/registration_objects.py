@@ -45,7 +45,11 @@ def create_registration(
     if not settings.register_pods and not settings.service_logins:
         return
     sidecar = registration_sidecar(
-        namespace=naming.namespace, image=settings.image, name=naming.name, openshift=settings.openshift
+        namespace=naming.namespace,
+        image=settings.image,
+        name=naming.name,
+        openshift=settings.openshift,
+        registration_resources=settings.registration_resources,
     )
     in_mesh = settings.mesh_namespaces
     patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if meshed else {})

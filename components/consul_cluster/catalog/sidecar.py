@@ -13,12 +13,14 @@ from pulumi_kubernetes.core.v1 import (
     VolumeProjectionArgsDict,
 )
 
-from consul_cluster.catalog.annotation_rules import ANNOTATIONS, PREFIX
+from consul_cluster.catalog.annotation_rules import ANNOTATIONS, CONTAINERS, PREFIX
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, variables
+from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, requirements, variables
 from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
+from consul_cluster.settings import Resources
+from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
 
 SCRIPTS = Path(__file__).with_name("scripts")
 """The folder with the sidecar's programs."""
@@ -36,6 +38,7 @@ _FIELDS = {
     "POD_IP": "status.podIP",
     "SERVICE": "spec.serviceAccountName",
     **{name.upper(): f"metadata.annotations['{PREFIX}{name}']" for name in ANNOTATIONS},
+    "CONTAINERS": f"metadata.annotations['{CONTAINERS}']",
 }
 
 
@@ -51,10 +54,18 @@ class Sidecar:
     """For the pod."""
 
 
-def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, openshift: bool = False) -> Sidecar:
+def registration_sidecar(
+    *,
+    namespace: str,
+    image: str,
+    name: str = AGENT,
+    openshift: bool = False,
+    registration_resources: Resources = DEFAULT_REGISTRATION_RESOURCES,
+) -> Sidecar:
     """Return what `registerPods` adds to a pod, for Kubernetes 1.30 and later.
 
-    `namespace` and `image` are outputs of the cluster, `name` is the name of its component, `openshift` its setting.
+    `namespace` and `image` are outputs of the cluster, and `name` is the name of its component. The other arguments are
+    like the settings of their names.
     """
     naming = Naming(name, namespace)
     own = container_name(naming)
@@ -83,8 +94,7 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
         ],
         # With shareProcessNamespace, the script is not process 1.
         "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", f"kill -USR1 $(cat {RUN_DIR}/pid)"]}}},
-        # A ResourceQuota may demand each of the four.
-        "resources": {"requests": {"cpu": "20m", "memory": "16Mi"}, "limits": {"cpu": "500m", "memory": "64Mi"}},
+        "resources": requirements(registration_resources),
         "security_context": security if openshift else {**security, "run_as_user": USER},
         "volume_mounts": [
             {"name": f"{own}-run", "mount_path": RUN_DIR},
@@ -99,12 +109,18 @@ def registration_sidecar(*, namespace: str, image: str, name: str = AGENT, opens
         {"name": f"{own}-run", "empty_dir": {"medium": "Memory"}},
         {"name": f"{own}-identity", "projected": {"sources": identity}},
     ]
-    return Sidecar([container], volumes, {"pre_stop": {"sleep": {"seconds": DRAIN_SECONDS}}})
+    return Sidecar([container], volumes, sleep_before_stop(DRAIN_SECONDS))
+
+
+def sleep_before_stop(seconds: int) -> LifecycleArgsDict:
+    """Return the hook that delays the stop of a container."""
+    return {"pre_stop": {"sleep": {"seconds": seconds}}}
 
 
 def sidecar_command(role: str, *for_envoy: str) -> list[str]:
     """Return the command of a sidecar with one of the roles of register.sh."""
-    filters = (without_comments((SCRIPTS / name).read_text()) for name in ("annotations.jq", "definition.jq"))
+    names = ("health.jq", "annotations.jq", "definition.jq")
+    filters = (without_comments((SCRIPTS / name).read_text()) for name in names)
     return shell(SCRIPTS / "register.sh", role, *filters, *for_envoy)
 
 

@@ -9,31 +9,41 @@ import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.catalog.annotation_rules import MESH
-from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar, sidecar_command
+from consul_cluster.catalog.sidecar import (
+    DRAIN_SECONDS,
+    Sidecar,
+    registration_sidecar,
+    sidecar_command,
+    sleep_before_stop,
+)
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT
+from consul_cluster.identity import AGENT, ENVOY
 from consul_cluster.kubernetes.pod import requirements, variables
 from consul_cluster.kubernetes.scripts import without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
+from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
 
 LABELS = {MESH: "true"}
 """The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
-
-CONTAINER = "consul-envoy"
 
 STATUS_PORT_NAME = "envoy-status"
 
 _SCRIPTS = Path(__file__).with_name("scripts")
 _BOOTSTRAP = "envoy.yaml"
 
+# A probe that waits by itself succeeds at once, not at the next full second.
+_WAIT_FOR_BOOTSTRAP = f"for _ in $(seq 20); do [ -s {_BOOTSTRAP} ] && exit; sleep 0.1; done; exit 1"
+
 # The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
-# A client checks the instance every 2 s. A rollout must not stop an old pod before callers know the new one.
-_KNOWN_AFTER_SECONDS = 5
+# A client checks the instance every 2 s. A rollout must not close an old pod before callers know the new one, so the
+# new pod is ready late, and the old one takes calls for some more time (register.sh).
+_KNOWN_AFTER_SECONDS = 3
+_STILL_OPEN_SECONDS = 2
 
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
@@ -47,18 +57,21 @@ def mesh_sidecar(
     openshift: bool = False,
     envoy_image: str = DEFAULT_ENVOY_IMAGE,
     envoy_resources: Resources = DEFAULT_ENVOY_RESOURCES,
+    registration_resources: Resources = DEFAULT_REGISTRATION_RESOURCES,
 ) -> Sidecar:
     """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
 
     The first four arguments are those of `registration_sidecar`. The others are like the settings of their names.
     """
-    plain = registration_sidecar(namespace=namespace, image=image, name=name, openshift=openshift)
+    plain = registration_sidecar(
+        namespace=namespace, image=image, name=name, openshift=openshift, registration_resources=registration_resources
+    )
     (register,) = plain.init_containers
     containers = [
         _registration_container(register, Naming(name, namespace)),
         _envoy(register, envoy_image, envoy_resources),
     ]
-    return Sidecar(containers, plain.volumes, plain.lifecycle, dict(LABELS))
+    return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(LABELS))
 
 
 def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
@@ -71,6 +84,7 @@ def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
         openshift=settings.openshift,
         envoy_image=settings.envoy_image,
         envoy_resources=settings.envoy_resources,
+        registration_resources=settings.registration_resources,
     )
 
 
@@ -91,7 +105,7 @@ def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
     return register | {
         "command": envoy_command("mesh"),
         "env": [*register["env"], *variables(environment)],
-        "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["test", "-s", _BOOTSTRAP]}},
+        "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["sh", "-c", _WAIT_FOR_BOOTSTRAP]}},
     }
 
 
@@ -106,7 +120,7 @@ def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict
     }
     arguments = [str(word) for option, value in options.items() for word in (f"--{option}", value)]
     return {
-        "name": CONTAINER,
+        "name": ENVOY,
         "image": image,
         "restart_policy": "Always",
         "command": ["envoy", "--disable-hot-restart", *arguments],

@@ -10,7 +10,7 @@ from consul_cluster.changes.current_context import check_uid, kubectl
 from consul_cluster.changes.update import Update
 from consul_cluster.consul_versions import dotted, is_too_old, oldest_envoy
 from consul_cluster.engine.stack import is_connected
-from consul_cluster.mesh.envoy import CONTAINER
+from consul_cluster.identity import ENVOY
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 
@@ -45,7 +45,7 @@ def pods_with_old_envoy(pods: Iterable[Mapping[str, Any]], image: str) -> Iterat
     """Yield NAMESPACE/POD for each pod that has not ended, and whose Envoy is too old for an image of Consul. Pure."""
     for pod in pods:
         containers = [*pod["spec"].get("initContainers", ()), *pod["spec"]["containers"]]
-        old = any(each["name"] == CONTAINER and is_too_old(each["image"], image) for each in containers)
+        old = any(each["name"] == ENVOY and is_too_old(each["image"], image) for each in containers)
         if old and pod["status"]["phase"] not in ("Succeeded", "Failed"):
             yield f"{pod['metadata']['namespace']}/{pod['metadata']['name']}"
 

@@ -14,7 +14,18 @@ from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded, rolling
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.validation_errors import as_path
-from consul_cluster.settings.value_types import Label, OptionalLabel, Word, at_most, distinct, matching, only
+from consul_cluster.settings.value_types import (
+    RESOURCES_ALLOWED,
+    Label,
+    OptionalLabel,
+    ResourceAmounts,
+    Resources,
+    Word,
+    at_most,
+    distinct,
+    matching,
+    only,
+)
 from consul_cluster.settings.written_forms import UUID
 
 
@@ -28,6 +39,11 @@ _MOST_LOGINS = 1000
 
 # In the name of an auth method: validAuthMethodName in Consul's acl/validation.go.
 _MOST_METHOD_CHARACTERS = 128
+
+# A ResourceQuota may demand each of the four.
+DEFAULT_REGISTRATION_RESOURCES = Resources(
+    requests=ResourceAmounts(cpu="20m", memory="16Mi"), limits=ResourceAmounts(cpu="500m", memory="64Mi")
+)
 
 _NOT_CONSUL = "a service other than consul"
 
@@ -107,6 +123,15 @@ class AccessSettings(Topic):
             change=Change("in place, for pods that are created afterwards; `false` revokes the tokens that pods have"),
         ),
     ] = False
+    registration_resources: Annotated[
+        Resources,
+        Setting(
+            purpose="The resource requests and limits of the sidecar that registers a pod, which replace the default "
+            "as a whole. Set them if a LimitRange refuses the default",
+            allowed=RESOURCES_ALLOWED,
+            change=Change("in place, for pods that are created afterwards"),
+        ),
+    ] = DEFAULT_REGISTRATION_RESOURCES
     chart_namespace: Annotated[
         OptionalLabel,
         Setting(

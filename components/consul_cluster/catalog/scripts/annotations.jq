@@ -1,4 +1,5 @@
-# Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META and MESH. annotation_rules.py describes their forms.
+# Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META, MESH and CONTAINERS. annotation_rules.py and
+# containers.py describe their forms. $role is that of register.sh.
 
 def trimmed: match("\\S([\\s\\S]*\\S)?").string // "";
 def filled: map(trimmed | select(. != ""));
@@ -9,16 +10,57 @@ def items: split(if test("\n[ \t]*\\S") then "\n" else "," end) | filled | map(g
 # For items that contain no comma: both commas and line breaks separate them.
 def plain_items: [split("\n")[] | split(",")[]] | filled;
 
-def port: tonumber? // error("an annotation has \(tojson) in place of a port");
 def pair($separator): split($separator) | {key: (.[0] | trimmed), value: (.[1:] | join($separator) | trimmed)};
 
-(env.PORT // "" | plain_items | map(if contains("=") then pair("=") else {value: .} end | {name: .key, number: (.value | port)})) as $ports
+def containers: env.CONTAINERS // "" | if . == "" then [] else fromjson end;
+
+# A port by its number, or by its name in one of the containers.
+def port($containers): tostring as $given
+    | if $given | test("^[0-9]+$") then $given | tonumber
+      else first($containers[].ports[]? | select(.name == $given).containerPort)
+          // error("no container has a port with the name \($given | tojson)") end;
+
+def ports: env.PORT // "" | plain_items | (length > 1) as $several
+    | map(if contains("=") then pair("=") else {key: (if $several then . else null end), value: .} end
+        | {name: .key, number: (.value | port(containers))});
+
+# Checks run more often than most probes, so that a new pod gets calls soon.
+def interval: if $role == "mesh" then 1 else 2 end;
+
+# As many results as fit into the time in which the probe would get $threshold of them, if each takes $seconds.
+def scaled($threshold; $seconds): [$threshold, (($threshold - 1) * (.periodSeconds // 10) / $seconds | floor) + 1] | max;
+
+# A container's readiness probe as a check. Nothing for a command, or for another host than the pod.
+def probe: . as $container | .readinessProbe // empty | (.timeoutSeconds // 1) as $timeout
+    | ((.httpGet // empty
+           | {kind: (.scheme // "http" | ascii_downcase), path: ("/" + (.path // "" | ltrimstr("/"))), headers: .httpHeaders, port, host}),
+       (.tcpSocket // empty | {kind: "tcp", path: "", port, host}),
+       (.grpc // empty | {kind: "grpc", path: (.service // "" | if . == "" then . else "/" + . end), port}))
+    + {
+        container: $container.name,
+        $timeout,
+        failures: scaled(.failureThreshold // 3; interval + $timeout),
+        successes: scaled(.successThreshold // 1; interval)
+    }
+    | select((.host // "") == "") | .port |= port([$container]);
+
+# A container that ends is unready at once, whatever its probe tolerates.
+def connection($port): {kind: "tcp", path: "", $port};
+
+# The check that the annotation describes. It takes the rest from a probe with its path.
+def written($port): " " + . | capture(" (?<kind>[^:/]*):?(?<port>[^/]*)(?<path>.*)")
+    | with_entries(select(.value != "")) | (.kind // empty) |= ascii_downcase | (.port // empty) |= (ascii_downcase | port(containers))
+    | . as $given | ({kind: (if .path then "http" else "tcp" end), path: "", $port} + .) as $own
+    | [containers[] | probe? | select(.path == $own.path and if .kind | startswith("http") then $own.kind | startswith("http")
+        else .kind == $own.kind and .port == $own.port end) | select(.port == ($given.port // .port))]
+    | if . == [] then [$own] else min_by(.port != $own.port) + $given | [., connection(.port) + {forProbe: true}] end;
+
+ports as $ports
 | {
     $ports,
     tags: (env.TAGS // "" | items),
     meta: (env.META // "" | items | map(pair("=")) | from_entries),
-    upstreams: (env.MESH // "" | plain_items | map(select(contains(":")) | pair(":") | {name: .key, port: (.value | port)})),
-    check: (env.CHECK // "" | " " + trimmed | capture(" (?<kind>[^:/]*):?(?<port>[0-9]*)(?<path>.*)")
-        | .kind = ((.kind | select(. != "") | ascii_downcase) // if .path == "" then "tcp" else "http" end)
-        | .port = ((.port | select(. != "") | tonumber) // $ports[0].number))
+    upstreams: (env.MESH // "" | plain_items | map(select(contains(":")) | pair(":") | {name: .key, port: (.value | port([]))})),
+    checks: (env.CHECK // "" | trimmed
+        | if $ports == [] then [] elif . == "" then [connection($ports[0].number), (containers[] | probe)] else written($ports[0].number) end)
 }

@@ -1,7 +1,7 @@
 # Command of the sidecar: keep this pod registered with a client until the pod ends. Steps and reasons: catalog/README.md.
 #   $1  the role: `service`; `mesh`, which also registers a proxy; or `gateway`, which is its own proxy
-#   $2, $3  annotations.jq and definition.jq
-#   $4, $5  envoy_files.jq and Envoy's bootstrap, except for a `service`
+#   $2, $3, $4  health.jq, annotations.jq and definition.jq
+#   $5, $6  envoy_files.jq and Envoy's bootstrap, except for a `service`
 #   POD_NAME, POD_NAMESPACE, POD_UID, SERVICE, PORT  the pod, its ServiceAccount, and its annotation
 #   CLIENT_URL  a name and the port of the clients
 #   CONFIG_PATH, ACCOUNT_DIR  the ConfigMap with their addresses and CAs in Kubernetes' API, and the pod's access to it
@@ -10,18 +10,24 @@
 set -u
 . library.sh
 
-role=$1 annotations=$2 definition=$3 envoy_files=${4-} bootstrap=${5-}
+role=$1 health=$2 annotations=$3 definition=$4 envoy_files=${5-} bootstrap=${6-}
 instance=$POD_NAME-${POD_UID%%-*}
 proxy=$instance
 [ "$role" != mesh ] || proxy=$instance-sidecar-proxy
 
 # The client in use, its node, its last status code and answer about the instance, and the node that Envoy knows.
 client='' node='' code='' looked='' envoy_node=''
-# What the client has: the instance, with a status, and whether the registration says that the pod is `stopping`.
-registered='' status=critical stopping=''
+# The clients that have failed in a row. The process of the blocking query, and the hash that it waits with.
+failed='' watching='' hash=''
+# What the client has: the instance, with a status and a reason for maintenance, and whether the pod is `stopping`.
+registered='' status=critical maintenance='' stopping=''
 # `soon` after the preStop hook, `now` after the application's end.
 ending=''
-rounds=0 failures=0 fetched_at=0 logged_in_at=0 said=''
+# What the checks say: health.jq.
+found_at='' verdict='' reasons=''
+# The last answer of the catalog for which there was nothing to remove.
+without_copies=''
+rounds=0 failures=0 fetched_at=0 logged_in_at=0 said='' renewed=''
 
 # `say MESSAGE [DETAILS]`: print both, unless the last line differs only in the numbers of its details, such as a port or a time.
 say() {
@@ -30,33 +36,88 @@ say() {
     said=$gist
 }
 
+# Sort addresses in an order of this instance's own. A new address changes the first one of few instances (rendezvous hashing).
+rank() (
+    folder=$(mktemp -d -p .) && cd "$folder" || exit
+    while read -r address; do echo "$instance $address" >"$address"; done
+    sha256sum -- * | sort | cut -c 67-
+    cd .. && rm -r "$folder"
+)
+
 # Write the CA certificates and the clients' addresses into the files ca.pem and clients.
 fetch_config() {
-    local config file
-    [ "$role" = gateway ] || config=$(call_kubernetes "$CONFIG_PATH" 2>&1) ||
-        { say "Cannot read $CONFIG_PATH from Kubernetes: ${config% after *}"; return 1; }
-    for file in ca.pem clients; do
-        if [ "$role" = gateway ]; then cat "$CONFIG_DIR/$file"; else pick "$config" --join-output ".data[\"$file\"]"; fi >new &&
-            mv new "$file"
-    done
+    local config
+    if [ "$role" = gateway ]; then
+        config=$(jq --null-input --rawfile ca.pem "$CONFIG_DIR/ca.pem" --rawfile clients "$CONFIG_DIR/clients" '{data: $ARGS.named}')
+    else
+        config=$(call_kubernetes "$CONFIG_PATH" 2>&1)
+    fi || { say "Cannot read ${CONFIG_PATH-} from Kubernetes: ${config% after *}"; return 1; }
+    [ "$config" != "$(cat config)" ] || return 0
+    pick "$config" --join-output '.data["ca.pem"]' >new && mv new ca.pem &&
+        pick "$config" --join-output .data.clients | rank >new && mv new clients && printf %s "$config" >config
 }
 
 # `refresh SECONDS`: fetch the configuration in the background, if the last time was so long ago.
 refresh() { [ $(($(now) - fetched_at)) -lt "$1" ] || { fetched_at=$(now); fetch_config & }; }
 
+# Take the first client that has not failed, or else start over.
 next_client() {
-    client=$(grep -vxF "${client:-none}" clients | shuf -n 1 | grep . || echo "$client") registered=''
+    local address
+    failed="$failed $client" registered=''
+    while read -r address; do among "$address" "$failed" || { client=$address; return; }; done <clients
+    failed=''
+    read -r client <clients
 }
+
+# Go back to the first client once it knows a leader, so that all clients have about as many instances.
+return_to_first_client() {
+    local first
+    read -r first <clients
+    [ "$first" != "$client" ] && (client=$first; call_client GET status/leader --max-time 2) && grep -q : answer || return
+    client=$first registered=''
+}
+
+# `become_curl PATH [OPTION…]`: for a subshell. Write the answer into the file `answer`, and print its status code.
+become_curl() {
+    local path="$1"
+    shift
+    exec curl --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 15 --cacert ca.pem --header @header \
+        --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' "$@" "$CLIENT_URL/v1/$path" 2>error
+}
+
+no_answer() { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
 
 # `call_client METHOD PATH [OPTION…]`: set $code, and write the answer or the error into the file `answer`.
 call_client() {
     local method="$1" path="$2"
     shift 2
-    code=$(curl --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 15 --cacert ca.pem --header @header \
-        --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' --request "$method" "$@" \
-        "$CLIENT_URL/v1/$path" 2>error) || { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
+    code=$(become_curl "$path" --request "$method" "$@") || no_answer
     [ "$code" = 200 ]
 }
+
+# Wait until the client loses the instance, or a signal arrives, for a time that grows with each round up to 30 s. Fail if the client
+# does not answer. One curl makes several blocking queries, because a client that hangs is noticed only when a query is overdue.
+watch_instance() {
+    local seconds each=5 connection=keep-alive known="$hash" ended
+    case $rounds in 0) seconds=1 ;; 1) seconds=4 ;; 2) seconds=15 ;; *) seconds=30 ;; esac
+    # A single address may lead to another client at any time. Only a new connection shows that.
+    [ "$(wc -l <clients)" -gt 1 ] || each=1 connection=close
+    [ "$each" -le "$seconds" ] || each=$seconds
+    become_curl "agent/service/$instance?hash=$hash&wait=${each}s&query=[1-$((seconds / each))]" \
+        --fail --fail-early --http1.1 --header "Connection: $connection" --dump-header headers >/dev/null &
+    watching=$!
+    [ "$ending" = "$stopping" ] || stop_watching
+    wait "$watching" 2>/dev/null
+    ended=$? watching=''
+    # With 22, the client has refused the query, and the next look says why. Codes above 128 are signals.
+    case $ended in 0 | 1[2-9]?) ;; 22) pause 0.2 ;; *) no_answer; return 1 ;; esac
+    hash=$(sed -n 's/^X-Consul-Contenthash: \([0-9a-f]*\).*/\1/p' headers | tail -n 1)
+    hash=${hash:-$known}
+    # With another hash, the queries have ended at once.
+    [ "$hash" = "${known:-none}" ] || [ "$ending" != "$stopping" ] || pause 1
+}
+
+stop_watching() { [ -z "$watching" ] || kill -KILL "$watching" 2>/dev/null; }
 
 # A ServiceAccount in serviceLogins has an auth method of its own. The others use that of their namespace.
 log_in() {
@@ -67,6 +128,8 @@ log_in() {
         jq --raw-input --arg method "$method" '{AuthMethod: $method, BearerToken: ., Meta: {pod: env.POD_NAME}}' "$ACCOUNT_DIR/token" >sent
         if call_client POST acl/login --data @sent; then
             jq --raw-output '"X-Consul-Token: \(.SecretID)"' answer >header
+            # The ServiceAccount's annotation consul.hashicorp.com/service-name gives the token another name.
+            jq --raw-output '.ServiceIdentities[0].ServiceName // env.SERVICE' answer >service
             # A new token takes a moment to reach all servers.
             sleep 0.3
             return
@@ -78,41 +141,55 @@ log_in() {
     return 1
 }
 
-register() {
-    [ "$role" != service ] || [ "$PORT" ] || { echo "the pod needs the annotation consul-cluster/port" >answer; return 1; }
-    jq --null-input "$annotations" >pod.json 2>answer || return
-    [ -s header ] || log_in || return
-    jq --arg role "$role" --arg id "$instance" --arg status "$status" --arg stopping "$stopping" "$definition" pod.json >sent
-    call_client PUT agent/service/register --data @sent && registered=yes rounds=0 envoy_node='' looked=''
+# `judge NODE`: set $found_at, $verdict, $maintenance and $reasons from the checks in the file `answer`. Fail if there are none.
+judge() {
+    jq --raw-output --arg node "$1" "$health" answer >judged && [ -s judged ] &&
+        { read -r found_at; read -r verdict; read -r maintenance; read -r reasons; } <judged
 }
 
-# Ask the client about the instance. Another client starts with this status, so a healthy instance stays healthy.
+# Ask the client about the instance.
 look() {
-    local answer found reason state
+    local answer
     call_client GET "agent/health/service/id/$instance"
     case $code in 200 | 429 | 503) answer=$(cat answer) ;; *) return 1 ;; esac
     # jq would be the most costly part of an idle sidecar.
     [ "$answer" != "$looked" ] || return 0
-    found=$(jq --raw-output '.Checks
-        | "\(last.Node) \(map(.Output[:190] | select(. != "") | gsub("\\s+"; " ")) | join(" "))"' answer) || return
-    looked=$answer reason=${found#* }
-    # After a restart, a client reports each check as critical until it has run it. Only a new registration can set the status.
-    # Not twice in a row: with discard_check_output, a check that has failed looks the same.
-    if [ "$status$stopping/$code/$reason" = passing/503/ ] && [ "$rounds" -ge 5 ]; then
-        call_client PUT "agent/service/deregister/$instance" && code=404
-        return 1
-    fi
-    [ "$node" = "${found%% *}" ] || node=${found%% *} rounds=0
-    case $code in 200) status=passing ;; 429) status=warning ;; 503) status=critical ;; esac
-    # The catalog gets the output of a check up to 5 minutes late.
-    if [ "$code" = 200 ]; then
-        state=passing reason=''
-    elif [ "$stopping" ] || { [ "$role" != gateway ] && [ -z "$PORT" ]; }; then
-        state="it takes no calls" reason=''
-    else
-        state=${reason:+$status:}
-    fi
-    say "$instance is an instance of $SERVICE at $node: ${state:-not checked yet}" "$reason"
+    judge '' || return
+    looked=$answer
+    [ "$node" = "$found_at" ] || node=$found_at rounds=0
+}
+
+# Take the status and the maintenance that the last client has told the catalog. The last look may be 30 s old.
+resume_from_catalog() {
+    call_client GET "health/checks/$SERVICE?stale&filter=ServiceID==%22$instance%22" --max-time 2 && [ "$(cat answer)" != '[]' ] &&
+        judge "$node" && status=${verdict:-$status}
+}
+
+send_definition() {
+    jq --arg role "$role" --arg id "$instance" --arg status "$status" --arg stopping "$stopping" --arg maintenance "$maintenance" \
+        "$definition" pod.json >sent
+    call_client PUT "agent/service/register?replace-existing-checks" --data @sent && rounds=0 envoy_node='' looked='' && look
+}
+
+register() {
+    [ "$role" != service ] || [ "$PORT" ] || { echo "the pod needs the annotation consul-cluster/port" >answer; return 1; }
+    [ -s pod.json ] || jq --null-input --arg role "$role" "$annotations" >pod.json 2>answer || return
+    [ -s header ] || log_in || return
+    [ ! -s service ] || read -r SERVICE <service
+    resume_from_catalog
+    send_definition || return
+    # After a crash, a client reports each check as critical until it has run it. Only a new registration can set the status.
+    [ "$status/$verdict" != passing/ ] || { call_client PUT "agent/service/deregister/$instance" && send_definition; } || return
+    registered=yes
+}
+
+# The catalog gets the output of a check up to 5 minutes late, so the log has it too.
+report() {
+    local state="${verdict:+$verdict:}" details="$reasons"
+    [ "$verdict" != passing ] || state=passing details=''
+    [ -z "$maintenance" ] || state="in maintenance:" details=$maintenance
+    [ -z "$stopping" ] && { [ "$role" = gateway ] || [ "$PORT" ]; } || state="it takes no calls" details=''
+    say "$instance is an instance of $SERVICE at $node: ${state:-not checked yet}" "$details"
 }
 
 # `publish FILE`: write one of Envoy's files at once. Envoy notices a file that is moved.
@@ -125,8 +202,8 @@ publish() {
 write_envoy_files() {
     [ ca.yaml -nt ca.pem ] || publish ca
     [ "$envoy_node" != "$node" ] || return 0
-    # Give the client time to collect a new proxy's configuration. Envoy would delete the listeners that a partial one lacks.
-    pause 1
+    # Give the client time to collect a new proxy's configuration. A running Envoy would delete the listeners that a partial one lacks.
+    [ ! -e envoy.yaml ] || pause 1
     # $client may be the address of several clients. The filter leaves out the node's services.
     call_client GET "catalog/node/$node?stale&filter=ID==%22%22" && holds "$(cat answer)" '.Node != null' || return 0
     publish xds && publish client && publish envoy && envoy_node=$node
@@ -137,8 +214,11 @@ write_envoy_files() {
 remove_copies() {
     local copies copy id
     call_client GET "catalog/service/$SERVICE${proxy#"$instance"}?filter=ServiceID==%22$proxy%22" || return
+    # jq would be the most costly part of a move.
+    [ "$node/$(cat answer)" != "$without_copies" ] || return 0
     copies=$(jq --raw-output --arg node "$node" 'select($node == "" or any(.Node == $node))[]
         | select(.Node != $node) | "\(.Node)/\(.Address)"' answer)
+    [ "$copies" ] || without_copies=$node/$(cat answer)
     for copy in $copies; do
         for id in $(printf '%s\n' "$instance" "$proxy" | uniq); do
             call_client PUT catalog/deregister --data "$(jq --null-input --arg Node "${copy%/*}" --arg ServiceID "$id" '$ARGS.named')" ||
@@ -152,15 +232,24 @@ stay_registered() {
     if [ "$registered" ] && ! look; then
         [ "$code" = 404 ] || return 1
         registered=''
+    elif [ "$registered" ] && [ "$status/$verdict/$renewed" = passing// ]; then
+        # The client has restarted between two calls. Not twice in a row: with discard_check_output, a failed check looks the same.
+        registered='' renewed=yes
+    elif [ "$rounds" -ge 2 ]; then
+        renewed=''
     fi
-    [ "$registered" ] || { register && look; } || return
+    [ "$registered" ] || register || return
+    status=${verdict:-critical}
+    report
     [ "$role" = service ] || write_envoy_files
-    if [ $((rounds % 5)) = 0 ]; then
-        call_client PUT "agent/check/pass/$instance:sidecar" || return
-        # For a minute or two, because a client whose container restarts brings its copy back.
-        [ "$rounds" -ge 60 ] || remove_copies
-    fi
-    rounds=$((rounds + 1))
+    call_client PUT "agent/check/pass/$instance:sidecar" || return
+    # For two minutes, because a client whose container restarts brings its copy back.
+    [ "$rounds" -gt 6 ] || remove_copies
+    failures=0 failed=''
+    # Not in the first seconds after a move: the first client may answer, and yet refuse the instance.
+    [ "$rounds" -lt 2 ] || [ "$ending" ] || ! return_to_first_client || return 0
+    watch_instance || return
+    [ "$role" != service ] && [ "$envoy_node" != "$node" ] || rounds=$((rounds + 1))
 }
 
 recover() {
@@ -196,21 +285,19 @@ main() {
     local pid
     umask 077
     # The preStop hook sends USR1 while the application still answers. Kubernetes sends TERM when the application has ended.
-    trap 'ending=${ending:-soon}' USR1
-    trap 'ending=now' TERM
+    trap 'ending=${ending:-soon}; stop_watching' USR1
+    trap 'ending=now; stop_watching' TERM
     read -r pid _ </proc/self/stat && echo "$pid" >pid
-    touch header
+    touch header config
     until [ "$ending" ] || [ -s clients ] || fetch_config; do pause 2; done
     fetched_at=$(now)
     [ ! -e clients ] || next_client
     # Until the application has ended, Envoy needs its registration to learn where its upstreams are.
     while [ -z "$ending" ] || { [ "$role/$ending" = mesh/soon ] && [ -e sent ]; }; do
-        [ "$ending" = "$stopping" ] || stopping=$ending registered=''
+        # In the mesh, callers get 2 s more to learn of the pod that replaces this one.
+        [ "$ending" = "$stopping" ] || { stopping=$ending registered=''; pause 2; }
         refresh 300
-        stay_registered || { recover; continue; }
-        failures=0
-        # With one address, a client may leave without notice, and the instance is missing until the next look.
-        [ "$ending" != "$stopping" ] || pause $(($(wc -l <clients) > 1 ? 2 : 1))
+        stay_registered || recover
     done
     [ ! -e sent ] || insist "deregister $instance" deregister
     [ ! -s header ] || [ "$role" = gateway ] || insist "log out" call_client POST acl/logout

@@ -1,5 +1,6 @@
 # Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.39.0/api-v3/config/bootstrap/v3/bootstrap.proto. envoy_files.jq
-# replaces each @NAME@ with that variable, and adds the cluster `application`. Reasons: mesh/README.md.
+# replaces each @NAME@ with that variable, and adds a cluster for each check of the application.
+# Reasons: mesh/README.md.
 node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default } }
 admin: { address: { pipe: { path: admin.sock } } }
 dynamic_resources:
@@ -60,7 +61,7 @@ static_resources:
                       pass_through_mode: false
                       headers: [{ name: ":path", string_match: { exact: /health } }]
                       # The cluster local_app exists when Envoy has its configuration.
-                      cluster_min_healthy_percentages: { application: { value: 100 }, local_app: { value: 100 } }
+                      cluster_min_healthy_percentages: { local_app: { value: 100 } }
                   - name: router
                     typed_config: { "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router }
                 route_config:

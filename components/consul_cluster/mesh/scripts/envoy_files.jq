@@ -10,13 +10,25 @@ def endpoints($cluster): {cluster_name: $cluster, endpoints: [{lb_endpoints: [.]
 def assignment: {endpoint: ., metadata: {filter_metadata: {consul: {token: ($header | ltrimstr("X-Consul-Token: ") | rtrimstr("\n"))}}}}
     | {resources: [endpoints($file) | typed("config.endpoint.v3.ClusterLoadAssignment")]};
 
-# A bad answer counts at once. A time-out or a refused connection must repeat. The statuses are those of Kubernetes' probes: Consul
-# follows a redirect, and Envoy cannot.
-def health_check:
-    {timeout: "2s", interval: "1s", no_traffic_interval: "1s", healthy_threshold: 1, unhealthy_threshold: 2, reuse_connection: false}
+# The statuses are those of Kubernetes' probes: Consul follows a redirect, and Envoy cannot. Envoy reads % as the start of a variable.
+def request($host): (.headers // [] | map(.name |= ascii_downcase)) as $headers | {
+    host: (first($headers[] | select(.name == "host").value) // "\($host | if contains(":") then "[\(.)]" else . end):\(.port)"),
+    path: ("/" + .path[1:]),
+    request_headers_to_add: [$headers[] | select(.name != "host")
+        | {header: {key: .name, value: (.value | gsub("%"; "%%"))}, append_action: "OVERWRITE_IF_EXISTS_OR_ADD"}],
+    expected_statuses: [{start: 200, "end": 400}],
+    retriable_statuses: (if .container then [{start: 400, "end": 600}] else [] end)
+};
+
+# Without a probe, a bad answer counts at once, and a time-out or a refused connection must repeat. Envoy sends no calls to this
+# cluster, so it uses the intervals `no_traffic`: the shorter one while the application is unhealthy, as at its start.
+def health_check($host): {
+    timeout: "\(.timeout // 2)s", healthy_threshold: (.successes // 1), unhealthy_threshold: (.failures // 2), reuse_connection: false,
+    interval: "1s", no_traffic_healthy_interval: "1s", no_traffic_interval: (if .successes > 1 then "1s" else "0.5s" end)
+}
     + if .kind == "tcp" then {tcp_health_check: {}}
       elif .kind == "grpc" then {grpc_health_check: {service_name: .path[1:]}}
-      else {http_health_check: {host: "127.0.0.1:\(.port)", path: ("/" + .path[1:]), expected_statuses: [{start: 200, "end": 400}]}} end;
+      else {http_health_check: request($host)} end;
 
 def protocol:
     if .kind == "https" then
@@ -25,16 +37,18 @@ def protocol:
         ({explicit_http_config: {http2_protocol_options: {}}} | typed("extensions.upstreams.http.v3.HttpProtocolOptions"))}}
     else {} end;
 
-# The cluster by which Envoy checks the application. Without a check, it is healthy.
-def application: {
-    name: "application",
-    load_assignment: ({endpoint: {address: {socket_address: {address: "127.0.0.1", port_value: (.check.port // 0)}}}}
-        | endpoints("application"))
-} + if .ports == [] then {} else .check | {health_checks: [health_check]} + protocol end;
+# The clusters by which Envoy checks the application, one for each check. Kubernetes sends a probe to the pod's address. At the
+# service's port, a check must take the way of the calls.
+def applications: .ports[0].number as $served | .checks | to_entries[] | "application-\(.key)" as $name | .value
+    | (if .container or .forProbe then env.POD_IP else "127.0.0.1" end) as $host
+    | {address: (if .port == $served then "127.0.0.1" else $host end), port_value: .port} as $socket_address
+    | {$name, load_assignment: ({endpoint: {address: {$socket_address}}} | endpoints($name)), health_checks: [health_check($host)]}
+    + protocol;
 
-def bootstrap($node): application as $application | (env + {PROXY_ID: $proxy, DATACENTER: $node.Datacenter}) as $values
+def bootstrap($node): [applications] as $applications | (env + {PROXY_ID: $proxy, DATACENTER: $node.Datacenter}) as $values
     | $template | (.. | strings | select(contains("@"))) |= gsub("@(?<name>[A-Z_]+)@"; $values[.name])
-    | .static_resources.clusters += [$application];
+    | (.. | .cluster_min_healthy_percentages? // empty) += ($applications | map({key: .name, value: {value: 100}}) | from_entries)
+    | .static_resources.clusters += $applications;
 
 if $file == "ca" then
     {resources: [{name: "ca", validation_context: {trusted_ca: {inline_string: $ca}}}

@@ -20,10 +20,10 @@ SEPARATORS = st.sampled_from([",", " , ", "\n", "\r\n", "\n\n  "])
 
 def definition(role: str = "service", stopping: str = "", **environment: str) -> dict[str, Any]:
     *_, annotations, program = sidecar_command(role)
-    named = {"role": role, "id": "web-1", "status": "passing", "stopping": stopping}
+    named = {"role": role, "id": "web-1", "status": "passing", "stopping": stopping, "maintenance": ""}
     options = [word for name, value in named.items() for word in ("--arg", name, value)]
     jq, variables = debian_program("jq"), POD | environment
-    pod = subprocess.check_output([*jq, "--null-input", annotations], env=variables)
+    pod = subprocess.check_output([*jq, *options, "--null-input", annotations], env=variables)
     return json.loads(subprocess.check_output([*jq, *options, program], input=pod, env=variables))
 
 
@@ -66,6 +66,66 @@ def test_the_first_port_is_the_default(ports: dict[str, int], separator: str) ->
 def test_checks(address: str, host: str, check: str, kind: str, target: str) -> None:
     found = definition(CHECK=check, POD_IP=address)["Checks"][0]
     assert {key: found[key] for key in found.keys() & {"TCP", "HTTP", "GRPC"}} == {kind: target.format(host)}
+
+
+def checks(*containers: dict[str, Any], **environment: str) -> list[dict[str, Any]]:
+    """Return the checks of the application in a pod with these containers."""
+    return definition(CONTAINERS=json.dumps(containers), **environment)["Checks"][:-1]
+
+
+def container(name: str = "web", **probe: Any) -> dict[str, Any]:
+    ports = [{"name": "http", "containerPort": 80}, {"name": "admin", "containerPort": 81}]
+    return {"name": name, "ports": ports} | ({"readinessProbe": probe} if probe else {})
+
+
+def targets(found: list[dict[str, Any]]) -> list[str]:
+    return [each.get("HTTP") or each.get("GRPC") or f"tcp {each['TCP']}" for each in found]
+
+
+def test_without_a_check_each_probe_counts() -> None:
+    headers = [{"name": "host", "value": "shop.test"}, {"name": "A", "value": "1"}, {"name": "A", "value": "2"}]
+    web = container(
+        httpGet={"path": "up", "port": "admin", "scheme": "HTTPS", "httpHeaders": headers}, timeoutSeconds=5
+    )
+    others = [container(grpc={"port": 82, "service": "a.B"}), container(tcpSocket={"port": "83"})]
+    found = checks(web, *others)
+    assert targets(found) == ["tcp 10.0.0.1:80", "https://10.0.0.1:81/up", "10.0.0.1:82/a.B", "tcp 10.0.0.1:83"]
+    assert (found[1]["Header"], found[1]["Timeout"]) == ({"Host": ["shop.test"], "A": ["1", "2"]}, "5s")
+    assert len({each["CheckID"] for each in found}) == 4
+
+
+@pytest.mark.parametrize("probe", [{"exec": {"command": ["true"]}}, {"httpGet": {"port": 80, "host": "db"}}])
+def test_a_probe_that_consul_cannot_run_leaves_the_connection(probe: dict[str, Any]) -> None:
+    assert targets(checks(container(**probe))) == ["tcp 10.0.0.1:80"]
+
+
+@given(st.integers(1, 9), st.integers(1, 60), st.integers(1, 9))
+def test_a_check_tolerates_as_many_failures_as_its_probe_but_no_longer(most: int, period: int, timeout: int) -> None:
+    probe = container(httpGet={"port": 80}, failureThreshold=most, periodSeconds=period, timeoutSeconds=timeout)
+    failures = checks(probe)[1]["FailuresBeforeCritical"]
+    assert failures == most or most < failures <= 1 + (most - 1) * period / (2 + timeout)
+
+
+@pytest.mark.parametrize(
+    ("check", "expected", "timeout"),
+    [
+        ("/up", ["https://10.0.0.1:81/up", "tcp 10.0.0.1:81"], "5s"),
+        ("http:admin/up", ["http://10.0.0.1:81/up", "tcp 10.0.0.1:81"], "5s"),
+        (":http/up", ["http://10.0.0.1:80/up"], "2s"),
+        ("/other", ["http://10.0.0.1:80/other"], "2s"),
+        ("tcp", ["tcp 10.0.0.1:80"], "2s"),
+    ],
+)
+def test_a_check_with_the_path_of_a_probe_takes_the_rest_from_it(check: str, expected: list[str], timeout: str) -> None:
+    found = checks(container(httpGet={"path": "/up", "port": 81, "scheme": "HTTPS"}, timeoutSeconds=5), CHECK=check)
+    assert (targets(found), found[0]["Timeout"]) == (expected, timeout)
+
+
+def test_ports_by_name() -> None:
+    containers = json.dumps([{"name": "first"}, container()])
+    assert definition(CONTAINERS=containers, PORT=" admin\n")["Port"] == 81
+    found = definition(CONTAINERS=containers, PORT="admin, own=82, http")["Ports"]
+    assert [(each["Name"], each["Port"]) for each in found] == [("admin", 81), ("own", 82), ("http", 80)]
 
 
 def test_the_variables_of_a_service_named_mesh_change_nothing() -> None:
