@@ -8,6 +8,7 @@ config:
   consul-cluster:serverResources:
     requests: { cpu: 500m, memory: 1Gi, ephemeralStorage: 256Mi }
     limits: { cpu: "4", memory: 2Gi, ephemeralStorage: 4Gi }
+  # The memory is calculated for 1,000 pods in the mesh with three clients: docs/capacity.md.
   consul-cluster:clientResources:
     requests: { cpu: 100m, memory: 128Mi, ephemeralStorage: 128Mi }
-    limits: { cpu: "2", memory: 512Mi, ephemeralStorage: 512Mi }
+    limits: { cpu: "2", memory: 1280Mi, ephemeralStorage: 512Mi }

@@ -64,6 +64,15 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
         {14: set(), 20: {"ConsulDiskFillingUp warning"}},
     ),
     (
+        "growing_memory",
+        {"server_replicas": 1, "client_replicas": 1, "server_resources": {"limits": {"memory": "1Gi"}}},
+        {
+            19: set(),
+            21: {"ConsulClientMemoryHigh warning"},
+            31: {"ConsulClientMemoryHigh warning", "ConsulServerMemoryHigh warning"},
+        },
+    ),
+    (
         "refusing_envoy",
         {"server_replicas": 1, "client_replicas": 1} | MESH,
         {9: set(), 20: {"ConsulEnvoyRefusedConfiguration warning"}},

@@ -29,6 +29,7 @@ from consul_cluster.agents.additions import (
     sidecars,
 )
 from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.memory import go_environment
 from consul_cluster.agents.mounts import (
     CONFIG_MOUNT,
     GOSSIP_MOUNT,
@@ -67,8 +68,8 @@ HAS_LEADER: ProbeArgsDict = {
     "timeout_seconds": 2,
 }
 
-# A stale read needs no leader, so clients stay ready and services stay discoverable during a leader election.
-HAS_SERVER: ProbeArgsDict = {**HAS_LEADER, "http_get": {**_HTTPS, "path": "/v1/health/service/consul?stale"}}
+# A client repeats an answer from its cache. So it stays ready, and gets DNS queries, without servers.
+HAD_SERVER: ProbeArgsDict = {**HAS_LEADER, "http_get": {**_HTTPS, "path": "/v1/health/service/consul?stale&cached"}}
 
 _PORTS: dict[str, ContainerPortArgsDict] = {
     "https": {"container_port": agent_config.HTTPS_PORT},
@@ -180,7 +181,7 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
 
 def _container(settings: Settings, role: Role) -> ContainerArgsDict:
     keyring = {"KEYRING": agent_config.KEYRING, "AGENT_KEYRING": agent_config.AGENT_KEYRING}
-    environment = keyring | token_environment(role.acl) | role.environment
+    environment = keyring | token_environment(role.acl) | go_environment(role.resources) | role.environment
     container: ContainerArgsDict = {
         "name": AGENT,
         "image": settings.image,

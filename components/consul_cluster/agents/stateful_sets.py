@@ -17,8 +17,8 @@ from consul_cluster.agents.daemon_set import create_daemon_set, daemon_set_spec
 from consul_cluster.agents.mounts import management_environment, tls_volume
 from consul_cluster.agents.pod_template import (
     CLIENT_ANSWERS,
+    HAD_SERVER,
     HAS_LEADER,
-    HAS_SERVER,
     ONE_AT_A_TIME,
     STOP_SECONDS,
     Role,
@@ -163,7 +163,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         config_file=agent_config.CLIENT_FILE,
         command=shell(SCRIPTS / "start_client.sh"),
         startup={**CLIENT_ANSWERS, "period_seconds": 1, "failure_threshold": _START_PROBES},
-        readiness=HAS_SERVER,
+        readiness=HAD_SERVER,
         liveness=CLIENT_ANSWERS,
         ports={},
         data={"name": "data", "mount_path": agent_config.DATA_DIR},

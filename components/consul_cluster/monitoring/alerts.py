@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from datetime import datetime
 from typing import Any
 
+from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
 from consul_cluster.quorum import tolerated_losses
-from consul_cluster.settings import Settings
+from consul_cluster.settings import Settings, quantity
 
 _HOUR_SECONDS = 3600
 
@@ -40,6 +41,7 @@ def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str,
     alerts = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
     alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings), *_mesh_alerts(naming, settings)]
+    alerts += _memory_alerts(naming, settings)
     alerts += (_peer_alert(naming, peer) for peer in settings.peers)
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
@@ -141,7 +143,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             action=f"{renew_ca} Then run `pulumi up` in the projects that use the output caCertificate.",
             page="docs/reference/agent/configuration-file/tls",
         )
-    if settings.client_replicas or settings.client_kind == DAEMON_SET:
+    if _has_clients(settings):
         yield _alert(
             naming,
             "ConsulClientCertificateNotRenewed",
@@ -179,6 +181,26 @@ def _disk_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
         action=enlarge if settings.storage_class else f"Make room below {settings.storage_path} on the server's node.",
         page="docs/reference/architecture/server",
     )
+
+
+def _memory_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
+    roles = (
+        ("Server", naming.name, settings.server_resources, "Raise the limit in serverResources"),
+        ("Client", naming.clients, settings.client_resources, "Add clients, or raise the limit in clientResources"),
+    )
+    for role, pods, resources, action in roles:
+        if (limit := resources.limits.memory) and (role == "Server" or _has_clients(settings)):
+            need = " + ".join(f"{metric}{{{_selector(naming, pods)}}}" for metric in NEED_METRICS)
+            yield _alert(
+                naming,
+                f"Consul{role}MemoryHigh",
+                f"max by (pod) ({need}) / {int(quantity(limit))} >= {HIGH_NEED_PERCENT / 100}",
+                minutes=10,
+                severity="warning",
+                summary="{{ $labels.pod }} needs {{ $value | humanizePercentage }} of its memory limit",
+                action=f"{action}, and run `pulumi up`.",
+                page="docs/reference/architecture/capacity",
+            )
 
 
 def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
@@ -236,6 +258,10 @@ def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
         page="docs/east-west/cluster-peering",
     )
     return rule | {"labels": rule["labels"] | {"peer": peer}}
+
+
+def _has_clients(settings: Settings) -> bool:
+    return settings.client_replicas > 0 or settings.client_kind == DAEMON_SET
 
 
 def _selector(naming: Naming, pods: str) -> str:

@@ -110,19 +110,7 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         },
         opts=opts,
     )
-    dns = Service(
-        naming.dns_service,
-        metadata=_metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT),
-        spec={
-            "selector": naming.labels(),
-            "ports": [
-                {"name": "dns", "port": 53, "target_port": DNS_PORT, "protocol": "UDP"},
-                {"name": "dns-tcp", "port": 53, "target_port": DNS_PORT, "protocol": "TCP"},
-            ],
-        },
-        opts=opts,
-    )
-    client_api = _create_client_api(cluster, opts)
+    dns, client_api = _create_dns(cluster, opts), _create_client_api(cluster, opts)
     return Services(servers, clients, by_server, by_client, client_api, _create_load_balanced(cluster, opts), ui, dns)
 
 
@@ -168,6 +156,26 @@ def _create_own(cluster: Cluster, component: str, pod: str, opts: pulumi.Resourc
         spec["cluster_ip"] = address
     opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.clusterIP"]))
     return Service(pod, metadata=_metadata(cluster, pod, component, SKIP_AWAIT | SELECTOR_WAIVER), spec=spec, opts=opts)
+
+
+def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
+    """Create the Service for DNS. If there are several clients, it leads each caller to one of them.
+
+    That client has the caller's last answers when the servers are away. A server without a leader is not ready.
+    """
+    naming, settings = cluster.naming, cluster.settings
+    spec: ServiceSpecArgsDict = {
+        "selector": naming.labels(),
+        "ports": [
+            {"name": "dns", "port": 53, "target_port": DNS_PORT, "protocol": "UDP"},
+            {"name": "dns-tcp", "port": 53, "target_port": DNS_PORT, "protocol": "TCP"},
+        ],
+    }
+    if settings.client_kind == DAEMON_SET or settings.client_replicas > 1:
+        spec["selector"] = naming.labels(CLIENT)
+        spec["session_affinity"] = "ClientIP"
+    metadata = _metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT)
+    return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
 
 
 def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:

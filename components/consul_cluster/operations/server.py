@@ -21,7 +21,7 @@ from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
 
 # What the library needs, also in the pods of earlier versions. `api` is `curl` with the token, for answers of any size.
-# `about_agent` prints what the agent says about itself; a server does so also without a leader.
+# `about_agent [PATH]` prints what the agent says about itself; a server does so also without a leader.
 _SCRIPT_START = f"""
 : "${{CONSUL_HTTP_ADDR:={OWN_URL}}}" "${{CONSUL_CACERT:={TLS_DIR}/{CA_CERTIFICATE}}}"
 token={ACL_DIR}/{MANAGEMENT_TOKEN}
@@ -32,7 +32,7 @@ api() {{
 about_agent() {{
     own=$(jq --raw-output '.acl.tokens.agent_recovery | values' {CONFIG_DIR}/{ACL_FILE} 2>/dev/null) || own=
     printf 'X-Consul-Token: %s' "${{own:-$(cat "${{CONSUL_HTTP_TOKEN_FILE:-/dev/null}}")}}" |
-        curl --silent --fail --max-time 5 --header @- {OWN_URL}/v1/agent/self
+        curl --silent --fail --max-time 5 --header @- "{OWN_URL}/v1/agent/${{1:-self}}"
 }}
 """
 CA_CERTIFICATES = f"cat {TLS_DIR}/{CA_CERTIFICATE}"

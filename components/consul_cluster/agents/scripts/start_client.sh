@@ -2,6 +2,7 @@
 # first call, for its certificate (auto_encrypt), then succeeds. Reasons: agents/README.md, Start and Restart.
 #   CONSUL_SERVERS_URL  the servers that know a leader
 #   JOIN_URL  makes the agent join the servers
+#   POD_NAME  the client's name in the catalog
 #   KEYRING, AGENT_KEYRING  the gossip keys
 #   $@  the agent's arguments
 set -u
@@ -21,8 +22,23 @@ stay_joined() {
     done
 }
 
+# A new agent deletes what the catalog has for its node. Sidecars delete their instances there once another client has them, so wait
+# while the number falls. Gossip finds a client dead after 30 s.
+wait_for_sidecars() {
+    local started fell_at count fewest=''
+    started=$(now)
+    while count=$(request "$CONSUL_SERVERS_URL/v1/catalog/node-services/$POD_NAME" --max-time 3 |
+        jq '[.Services[]? | select(.Meta["pod-name"])] | length') && [ "${count:-0}" -gt 0 ]; do
+        [ "$fewest" ] || echo "Waiting up to 15 s until the sidecars have moved $count services to other clients."
+        [ "$fewest" ] && [ "$count" -ge "$fewest" ] || fewest=$count fell_at=$(now)
+        [ $(($(now) - fell_at)) -lt 5 ] && [ $(($(now) - started)) -lt 15 ] || return
+        sleep 0.5
+    done
+}
+
 main() {
     wait_to_start "Waiting for a server at $CONSUL_SERVERS_URL:" request "$CONSUL_SERVERS_URL/v1/catalog/service/consul" --max-time 3
+    wait_for_sidecars
     stay_joined &
     copy_keyring && exec consul agent "$@"
 }

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
+from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.changes.record import ACCESSORS, fingerprint_name
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
@@ -47,6 +48,7 @@ echo
 echo "$said" | sed -n 's/.* expire date: //p'
 echo "$said" | sed -n 's/.* subject: //p'
 df -P {DATA_DIR} | tail -n 1
+echo $(about_agent 'metrics?format=prometheus' | grep -E '^({"|".join(NEED_METRICS)}) ' | cut -d ' ' -f 2)
 """
 
 # `timeout` of busybox leaves a process that only process 1 could remove. In a client's pod, this is Consul, which does
@@ -80,6 +82,7 @@ class AgentAnswer:
     certificate_expiry: datetime
     certificate_subject: str
     disk_used_percent: int
+    memory_need_bytes: int | None = None
 
 
 @dataclass(frozen=True)
@@ -193,9 +196,9 @@ def _ask_pod(server: Server) -> AgentAnswer | str:
         lines = server.run(_POD).splitlines()
     except OperationError:
         return ""
-    if len(lines) != 4:
+    if len(lines) != 5:
         return "".join(lines)
-    said, expiry, subject, disk = lines
+    said, expiry, subject, disk, memory = lines
     agent = json.loads(said)
     index = agent["Stats"].get("raft", {}).get("last_log_index")
     return AgentAnswer(
@@ -206,6 +209,7 @@ def _ask_pod(server: Server) -> AgentAnswer | str:
         certificate_expiry=datetime.strptime(expiry, "%b %d %H:%M:%S %Y GMT").replace(tzinfo=UTC),
         certificate_subject=subject,
         disk_used_percent=int(disk.split()[4].removesuffix("%")),
+        memory_need_bytes=int(sum(map(float, memory.split()))) or None,
     )
 
 

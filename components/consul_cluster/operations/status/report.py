@@ -6,6 +6,7 @@ from typing import Any
 
 from cryptography import x509
 
+from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.kubernetes.pod_state import READY, pod_state
@@ -50,6 +51,8 @@ class Agent(JsonModel):
     certificate_expiry: datetime | None
     disk_used_percent: int | None
     """The use of the disk with the agent's data."""
+    memory_need_percent: int | None
+    """The agent's need of memory, as a share of its limit: docs/capacity.md."""
 
 
 class Status(JsonModel):
@@ -142,6 +145,7 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
             version=answer and answer.version,
             certificate_expiry=answer and answer.certificate_expiry,
             disk_used_percent=answer and answer.disk_used_percent,
+            memory_need_percent=answer and need_percent(_container(answers.pods[name]), answer.memory_need_bytes),
         )
 
 
@@ -197,6 +201,11 @@ def _problems_of_agents(declared: Collection[str], agents: Sequence[Agent]) -> I
                 f"The disk of {agent.name} is {agent.disk_used_percent} % full: "
                 "docs/operations/scale.md, Enlarge the disks"
             )
+        if (agent.memory_need_percent or 0) >= HIGH_NEED_PERCENT:
+            yield (
+                f"{agent.name} needs {agent.memory_need_percent} % of its memory limit. Raise the limit"
+                f"{'' if agent.raft else ' or add clients, unless another client is away'}: docs/capacity.md"
+            )
     versions = sorted({agent.version for agent in agents if agent.version})
     if len(versions) > 1:
         yield f"The agents run different versions: {', '.join(versions)}. If no update is running, run pulumi up"
@@ -239,9 +248,12 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
             yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"
 
 
+def _container(pod: Mapping[str, Any]) -> Mapping[str, Any]:
+    return next(each for each in pod["spec"]["containers"] if each["name"] == AGENT)
+
+
 def _images(answers: Answers) -> Iterator[str]:
-    for pod in answers.pods.values():
-        yield from (each["image"] for each in pod["spec"]["containers"] if each["name"] == AGENT)
+    return (_container(pod)["image"] for pod in answers.pods.values())
 
 
 def _last_success(answers: Answers, cron_job: str) -> datetime | None:
@@ -262,7 +274,7 @@ def as_text(status: Status) -> str:
     leader = f"{status.leader} leads" if status.leader else "no known leader"
     keys = "  ".join(f"{setting} {[*generations]}" for setting, generations in status.keys.items())
     rows = [
-        ("AGENT", "MEMBER", "RAFT", "LOG", "VERSION", "CERTIFICATE", "DISK", "NODE", "POD"),
+        ("AGENT", "MEMBER", "RAFT", "LOG", "VERSION", "CERTIFICATE", "DISK", "MEMORY", "NODE", "POD"),
         *(
             (
                 agent.name,
@@ -272,6 +284,7 @@ def as_text(status: Status) -> str:
                 agent.version or "-",
                 f"{agent.certificate_expiry:%F}" if agent.certificate_expiry else "-",
                 "-" if agent.disk_used_percent is None else f"{agent.disk_used_percent} %",
+                "-" if agent.memory_need_percent is None else f"{agent.memory_need_percent} %",
                 agent.node or "-",
                 agent.pod,
             )

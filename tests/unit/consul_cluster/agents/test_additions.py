@@ -112,4 +112,17 @@ def test_no_added_variable_can_replace_one_of_the_agents() -> None:
     }
     # Variables that appear only after a cluster that was never healthy starts over, or after a CA is removed.
     found |= {"ATTEMPT", "REMOVED_CAS"}
-    assert {name for name in found if not name.startswith("CONSUL_")} == OWN_VARIABLES
+    assert {name for name in found if not name.startswith("CONSUL_")} == {*OWN_VARIABLES, "GOMEMLIMIT"}
+
+
+@pytest.mark.parametrize(
+    ("settings", "expected"),
+    [
+        ({"client_resources": {"limits": {"memory": "1G"}}}, ["900000000"]),
+        ({"client_resources": {}}, []),
+        ({"extra_environment": {"GOMEMLIMIT": "off"}}, ["off"]),
+    ],
+)
+def test_go_knows_the_memory_limit_unless_the_owner_sets_it(settings: dict[str, Any], expected: list[str]) -> None:
+    variables = templates(production(**settings))["consul-client"]["spec"]["containers"][0]["env"]
+    assert [each["value"] for each in variables if each["name"] == "GOMEMLIMIT"] == expected

@@ -1,5 +1,6 @@
 """The clients' command, with a fake `consul` and `curl`, and a clock that takes no time."""
 
+import json
 import os
 import signal
 import subprocess
@@ -32,11 +33,15 @@ def start(folder: Path, answer: str, sleep: str = NO_JOINS, header: str = "", ag
     (folder / "calls").touch()
     write_program(folder, "consul", f"echo $* >> {folder}/calls\n{agent}")
     log = f'cat > {folder}/header; echo "$*" >> {folder}/calls'
-    write_program(folder, "curl", f"{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
+    # Each question about the client's services takes a line of the file `services`.
+    (folder / "services").touch()
+    take = f"cat >/dev/null; cd {folder}; sed q services; exec sed -i 1d services"
+    services = f"case $* in *node-services/consul-client-0*) {take} ;; esac"
+    write_program(folder, "curl", f"{services}\n{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
     fake_clock(folder)
     write_program(folder, "sleep", sleep)
     environment = {"PATH": image_path(folder), "CONSUL_SERVERS_URL": SERVERS, "JOIN_URL": JOIN_URL}
-    environment |= keyring_environment(folder) | {"CONSUL_CACERT": "ca.pem"}
+    environment |= keyring_environment(folder) | {"CONSUL_CACERT": "ca.pem", "POD_NAME": "consul-client-0"}
     if header:
         (folder / "token").write_text(header)
         environment["CONSUL_HTTP_TOKEN_FILE"] = str(folder / "token")
@@ -133,3 +138,16 @@ def test_an_agent_whose_gossip_has_ended_is_stopped(tmp_path: Path) -> None:
     assert printed == f"This client is no longer a member of the cluster. Stopping its agent: {said}\n"
     assert calls(tmp_path) == [QUESTION, AGENT, JOINING, "stopped"]
     assert (tmp_path / "sleeps").read_text().split() == ["20", "15"]
+
+
+@pytest.mark.parametrize(
+    ("counts", "asked"),
+    [([0, 0], 1), ([3, 2, 2, 1, 0, 0], 5), ([3] * 9, 3), ([*range(20, 0, -1)], 5)],
+    ids=["none", "all move", "none moves", "too slow"],
+)
+def test_the_agent_waits_while_sidecars_move_its_instances(tmp_path: Path, counts: list[int], asked: int) -> None:
+    answers = (json.dumps({"Services": [{"Meta": None}, *[{"Meta": {"pod-name": "a"}}] * count]}) for count in counts)
+    (tmp_path / "services").write_text("".join(f"{answer}\n" for answer in answers))
+    output(start(tmp_path, "true"))
+    assert calls(tmp_path)[-1] == AGENT
+    assert len(counts) - len((tmp_path / "services").read_text().splitlines()) == asked

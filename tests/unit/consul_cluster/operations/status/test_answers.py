@@ -22,7 +22,13 @@ SELF = {
     "Config": {"Version": "1.22.6"},
     "Stats": {"raft": {"last_log_index": "7"}, "consul": {"leader_addr": "10.0.0.1:8300"}},
 }
-LINES = [json.dumps(SELF), "Dec 20 02:25:55 2027 GMT", "CN=consul", "/dev/vda 264212084 19036712 76464552 20% /data"]
+LINES = [
+    json.dumps(SELF),
+    "Dec 20 02:25:55 2027 GMT",
+    "CN=consul",
+    "/dev/vda 264212084 19036712 76464552 20% /data",
+    "3e+07 5",
+]
 
 
 def pods(*names: str) -> str:
@@ -70,7 +76,9 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
 def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
     found = ask("blue", CLUSTER)
     expiry = datetime(2027, 12, 20, 2, 25, 55, tzinfo=UTC)
-    assert found.agents == dict.fromkeys(answers, AgentAnswer("1.22.6", False, True, 7, expiry, "CN=consul", 20))
+    assert found.agents == dict.fromkeys(
+        answers, AgentAnswer("1.22.6", False, True, 7, expiry, "CN=consul", 20, 30000005)
+    )
     assert [*found.pods] == ["consul-0", "consul-1", "consul-2"]
     assert found.unready == ["consul-1 is not a healthy voter"]
     assert not found.formed

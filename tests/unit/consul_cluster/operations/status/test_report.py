@@ -65,6 +65,16 @@ def test_a_healthy_cluster_has_no_problems() -> None:
     assert "consul-1 leads; 3 of 3 voters are ready, and 1 more may fail" in as_text(found)
 
 
+@pytest.mark.parametrize(("need", "problems"), [(74, []), (75, ["consul-client-0 needs 75 % of its memory limit"])])
+def test_an_agent_without_room_for_twice_its_data_is_a_problem(need: int, problems: list[str]) -> None:
+    container = RUNNING["spec"]["containers"][0] | {"resources": {"limits": {"memory": "100Mi"}}}
+    pods = {**HEALTHY.pods, "consul-client-0": RUNNING | {"spec": {"containers": [container]}}}
+    agents = dict.fromkeys(NAMES, replace(ANSWER, memory_need_bytes=need * 2**20))
+    found = status(cluster(), replace(HEALTHY, pods=pods, agents=agents), NOW)
+    assert [problem.partition(".")[0] for problem in found.problems] == problems
+    assert [agent.memory_need_percent for agent in found.agents] == [None, None, None, need]
+
+
 def test_a_version_without_fixes_is_one_warning_and_no_problem() -> None:
     *_, warning, last = as_text(status(cluster(), HEALTHY, NOW)).splitlines()
     assert warning.startswith("Warning: Consul 1.22.6 gets no more security fixes")
