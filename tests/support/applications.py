@@ -115,7 +115,7 @@ def watched(consul: Consul, namespace: Consul, except_node: str = "", service: s
     with ExitStack() as stack:
         servers = [stack.enter_context(Forward(consul, server)) for server in consul.uids("server")]
         api, catalog, sessions = (
-            stack.enter_context(closing(_Api(deque(servers), token["SecretID"]))) for _ in range(3)
+            stack.enter_context(closing(ServersApi(deque(servers), token["SecretID"]))) for _ in range(3)
         )
         folder = f"locks/{time.time_ns()}"
         for agent in consul.uids():
@@ -146,7 +146,7 @@ def _ids(found: list[dict[str, Any]]) -> set[str]:
     return {entry["Service"]["ID"] for entry in found}
 
 
-def _absence(api: "_Api", path: str, expected: set[str], stop: Event) -> float:
+def _absence(api: "ServersApi", path: str, expected: set[str], stop: Event) -> float:
     """Return the longest time from an answer without an instance to the next answer with it."""
     longest, missing, answers = 0.0, {}, 0
     while not stop.wait(0.1):
@@ -158,25 +158,26 @@ def _absence(api: "_Api", path: str, expected: set[str], stop: Event) -> float:
     return longest
 
 
-def _renew(api: "_Api", seen: Seen, stop: Event) -> None:
+def _renew(api: "ServersApi", seen: Seen, stop: Event) -> None:
     while not stop.wait(5):
         for session in seen.locks.values():
             api.call("PUT", f"session/renew/{session}")
 
 
 @dataclass
-class _Api:
+class ServersApi:
     """The API of the servers, for one thread. After a call that fails, it uses the next server."""
 
     servers: deque[Forward]
     token: str = field(repr=False)
+    seconds: float = 1.5
     connection: HTTPSConnection | None = None
 
     def call(self, method: str, path: str, body: object = None) -> Any:
         """Return the answer, or None."""
         if not self.connection:
             trust = ssl._create_unverified_context()  # noqa: S323 - a forwarded port, while the CA may rotate
-            self.connection = HTTPSConnection("127.0.0.1", self.servers[0].port, timeout=1.5, context=trust)
+            self.connection = HTTPSConnection("127.0.0.1", self.servers[0].port, timeout=self.seconds, context=trust)
         try:
             self.connection.request(method, f"/v1/{path}", body and json.dumps(body), {"X-Consul-Token": self.token})
             answer = self.connection.getresponse()

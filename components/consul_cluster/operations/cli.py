@@ -13,6 +13,8 @@ from typing import Annotated
 import typer
 
 from consul_cluster.operations.adoption.adopt import adopt as adopt_cluster
+from consul_cluster.operations.explain.cli import explain
+from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.peering.cli import peer
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.recovery.minority import EMPTY, look, recover_from_minority
@@ -68,27 +70,6 @@ def _options_of_all_commands(
 rotate = typer.Typer(no_args_is_help=True, help="Change keys while the cluster runs.")
 app.add_typer(rotate, name="rotate")
 
-Stack = Annotated[
-    str,
-    typer.Argument(
-        help="The stack. The current context of kubectl must be its Kubernetes cluster.",
-        metavar="STACK",
-        show_default=False,
-    ),
-]
-Component = Annotated[
-    str | None,
-    typer.Option(help="The name of the ConsulCluster, if the stack has several.", metavar="NAME", show_default=False),
-]
-Namespace = Annotated[
-    str | None,
-    typer.Option(
-        help="The namespace of the ConsulCluster, if the stack has several of the same name.",
-        metavar="NAMESPACE",
-        show_default=False,
-    ),
-]
-
 ConfigFile = Annotated[
     Path | None,
     typer.Option(help="The stack's settings file, if it is not beside the program.", metavar="FILE", exists=True),
@@ -126,6 +107,9 @@ def _print_status(stack: str, component: str | None, namespace: str | None, *, j
     else:
         print((_CLEAR if watch else "") + as_text(found), flush=True)
     return not found.problems
+
+
+app.command()(explain)
 
 
 @app.command()

@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 from tests.support.applications import (
+    account,
     admitted,
     application,
     instances,
@@ -16,7 +17,9 @@ from tests.support.applications import (
     workload,
 )
 from tests.support.consul import Consul, wait_for
-from tests.support.stack import PROJECT_DIR
+from tests.support.pods import running
+from tests.support.sites import UNREADY, explained, http_probe, site
+from tests.support.stack import PROJECT_DIR, Stack
 
 KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 
@@ -47,7 +50,7 @@ def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, con
             ("port", value)
             for value in ("", "0", "65536", "080", "80\u00a0", "http", "80,81", "a=80,a=81", "a=80,b=80", "A=1")
         ),
-        *(("check", value) for value in ("health", "tcp/health", "http://web/health", ":0/a", "/a b")),
+        *(("check", value) for value in ("health", ":admin/a", "tcp/health", "http://web/health", ":0/a", "/a b")),
         *(("tags", value) for value in ("[a, b]", "- a\n- b\n", "a\f, b")),
         *(("meta", value) for value in ("team", "team: shop\n", "a.b=c", "consul-a=b")),
     ],
@@ -70,6 +73,24 @@ def test_likely_mistakes_get_a_warning(apps: Consul) -> None:
     misplaced = workload("Deployment", application("app"))
     misplaced["metadata"]["annotations"] = {"consul-cluster/port": "80"}
     assert "the pod template, needs the annotation" in tried(apps, misplaced)
+    labelled = application("app")
+    labelled["metadata"]["labels"]["consul-cluster/port"] = "80"
+    assert "label consul-cluster/port is ignored" in tried(apps, labelled)
+    migrated = application("app", port="80")
+    migrated["metadata"]["annotations"]["consul.hashicorp.com/connect-inject"] = "true"
+    assert "gets no Envoy: use the annotation consul-cluster/mesh" in tried(apps, migrated)
+    command = site("app", {"exec": {"command": ["true"]}}, port="http")
+    assert "cannot follow the readiness probe of the container main" in tried(apps, workload("Deployment", command))
+
+
+def test_an_instance_follows_the_readiness_probe_and_explain_says_so(
+    stack: Stack, apps: Consul, consul: Consul
+) -> None:
+    with running(apps, account("site"), site("site", http_probe("/ready"), port="http")):
+        assert wait_for("instance", lambda: instances(consul, "site"))[0]["Service"]["Port"] == 8080
+        apps.run("site", "touch", UNREADY)
+        wait_for("critical instance", lambda: not instances(consul, "site"))
+        assert "FAIL  check       the check Readiness probe of main" in explained(stack, "apps/site", check=False)
 
 
 def test_other_pods_stay_as_they_are(apps: Consul) -> None:
@@ -84,7 +105,11 @@ def test_the_policy_keeps_a_pod_valid(apps: Consul) -> None:
         return admitted(apps, made | {"spec": made["spec"] | spec})
 
     assert "lifecycle" not in changed(terminationGracePeriodSeconds=0)["containers"][0]
-    assert changed(terminationGracePeriodSeconds=1)["terminationGracePeriodSeconds"] == 6
+    short = changed(terminationGracePeriodSeconds=7)
+    assert (short["terminationGracePeriodSeconds"], short["containers"][0]["lifecycle"]["preStop"]) == (
+        7,
+        {"sleep": {"seconds": 3}},
+    )
     (container,), hook = application("app")["spec"]["containers"], {"exec": {"command": ["true"]}}
     own = [container | {"name": when.lower(), "lifecycle": {when: hook}} for when in ("preStop", "postStart")]
     hooks = [each["lifecycle"] for each in changed(containers=own)["containers"]]

@@ -93,6 +93,9 @@ def test_what_would_only_seem_to_be_in_the_mesh_is_refused(mesh: Consul, apps: C
     misplaced = workload("Deployment", application("db", port="80"))
     misplaced["metadata"]["annotations"] = {"consul-cluster/mesh": "true"}
     assert "no pod is in the mesh" in tried(mesh, misplaced)
+    labelled = application("db", port="80")
+    labelled["metadata"]["labels"]["consul-cluster/mesh"] = "true"
+    assert "denied request: label consul-cluster/mesh cannot be used" in tried(mesh, workload("Deployment", labelled))
 
 
 def test_the_policy_adds_each_container_once(mesh: Consul) -> None:

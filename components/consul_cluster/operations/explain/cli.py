@@ -1,0 +1,48 @@
+"""The arguments and the output of `consul-cluster explain`."""
+
+import re
+from dataclasses import replace
+from typing import Annotated
+
+import typer
+
+from consul_cluster.operations.explain.facts import gather
+from consul_cluster.operations.explain.findings import as_lines, findings
+from consul_cluster.operations.options import Component, Namespace, Stack
+from consul_cluster.operations.recorded_clusters import cluster_of
+from consul_cluster.operations.server import server_of
+from consul_cluster.operations.terminal import errors_presented
+from consul_cluster.settings.kubernetes_syntax import LABEL
+
+_TIMEOUT_SECONDS = 60
+
+
+def explain(
+    stack: Stack,
+    pod: Annotated[str, typer.Argument(help="The application's pod.", metavar="NAMESPACE/POD", show_default=False)],
+    upstream: Annotated[
+        str | None,
+        typer.Argument(help="A service that the pod calls.", metavar="[UPSTREAM]", show_default=False),
+    ] = None,
+    component: Component = None,
+    namespace: Namespace = None,
+) -> None:
+    """Say why a pod is not found in Consul, or why its calls to UPSTREAM fail.
+
+    The command prints a line for each step up to the first that fails, and what to do. It changes nothing.
+    Exit codes: 0 if no step fails, 3 if one does, 1 if the command could not look.
+    """
+    # `kubectl get --output name` prints pod/NAME, and the annotation has NAME:PORT.
+    place = re.fullmatch(f"({LABEL})/(?:pods?/)?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip())
+    called = re.fullmatch(rf"({LABEL})(\.service\.\S+|:\d+)?", (upstream or "").strip().lower())
+    if not place:
+        raise typer.BadParameter(f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0")
+    if upstream is not None and not called:
+        raise typer.BadParameter(f"{upstream!r} cannot be used; allowed: the name of a service, such as db")
+    with errors_presented():
+        cluster = cluster_of(stack, component, namespace)
+        server = replace(server_of(stack, cluster), timeout_seconds=_TIMEOUT_SECONDS)
+        found = findings(gather(server, cluster.settings, place[1], place["name"], called[1] if called else None))
+    print(*as_lines(found), sep="\n")
+    if found[-1].remedy:
+        raise typer.Exit(3)

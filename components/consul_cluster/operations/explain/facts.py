@@ -1,0 +1,110 @@
+"""Ask Kubernetes, Consul and a pod's Envoy what they know about the pod."""
+
+import json
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+from urllib.parse import quote
+
+from consul_cluster.catalog.sidecar import RUN_DIR, container_name
+from consul_cluster.identity import ENVOY
+from consul_cluster.operations.server import Server
+from consul_cluster.operations.terminal import OperationError, run
+
+Json = Mapping[str, Any]
+
+_CURL_ENVOY = ("curl", "--silent", "--fail", "--max-time", "10", "--unix-socket", f"{RUN_DIR}/admin.sock")
+
+
+@dataclass(frozen=True)
+class Upstream:
+    """A service that the pod calls.
+
+    `targets` are where Consul sends its calls, after routers, splitters and resolvers. `intentions` has for each of
+    their services the intention that applies to the pod, or None. `instances` and `proxies` count the healthy ones.
+    `envoy_clusters` is what the pod's Envoy knows; None if it does not answer.
+    """
+
+    name: str
+    targets: Sequence[Json]
+    intentions: Mapping[str, Json | None]
+    instances: int
+    proxies: int
+    envoy_clusters: Sequence[Json] | None
+
+
+@dataclass(frozen=True)
+class Facts:
+    """What is known about a pod.
+
+    `settings` are those of the stack. `sidecar` is the name of the container that registers the pod with this cluster,
+    and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
+    /v1/health/service for the pod: more than one while it moves to another client.
+    """
+
+    settings: Json
+    pod: Json
+    sidecar: str
+    log: str
+    service: str
+    logins: Sequence[str]
+    entries: Sequence[Json]
+    upstream: Upstream | None
+
+
+def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
+    """Return the facts about a pod. Raises OperationError if there is no such pod, or if Consul does not answer."""
+
+    def kubectl(*arguments: str) -> str:
+        return run(["kubectl", "--namespace", namespace, *arguments], timeout_seconds=server.timeout_seconds)
+
+    found = kubectl("get", "pod", name, "--ignore-not-found", "--output=json")
+    if not found:
+        raise OperationError(f"There is no pod {namespace}/{name}. List the pods: kubectl -n {namespace} get pods")
+    pod, sidecar = json.loads(found), container_name(server.naming)
+    log, clusters = "", None
+    # Both fail if the container has not started.
+    with suppress(OperationError):
+        log = kubectl("logs", name, f"--container={sidecar}", "--tail=1").strip()
+    if upstream and ENVOY in init_containers(pod):
+        with suppress(OperationError):
+            said = kubectl("exec", name, f"--container={sidecar}", "--", *_CURL_ENVOY, "envoy/clusters?format=json")
+            clusters = json.loads(said)["cluster_statuses"]
+    try:
+        logins = _logins(server, namespace, name) if settings["aclEnabled"] else []
+        service = logins[0] if logins else pod["spec"]["serviceAccountName"]
+        own = quote(f'Service.ID == "{name}-{pod["metadata"]["uid"].partition("-")[0]}"')
+        entries = server.call(f"health/service/{service}?stale&filter={own}")
+        called = _upstream(server, service, upstream, clusters) if upstream else None
+    except OperationError as error:
+        raise OperationError(f"Consul does not answer: run consul-cluster status. {error}") from None
+    return Facts(settings, pod, sidecar, log, service, logins, entries, called)
+
+
+def init_containers(pod: Json) -> list[str]:
+    """Return the names of a pod's init containers, which include its sidecars. Pure."""
+    return [each["name"] for each in pod["spec"].get("initContainers", ())]
+
+
+def _logins(server: Server, namespace: str, pod: str) -> list[str]:
+    """Return the services of the pod's tokens, the newest first. Only their names leave the server's pod."""
+    program = """[sort_by(-.CreateIndex)[] | select(.AuthMethod // "" | startswith($method))
+        | select(.Description | endswith({$pod} | tojson)).ServiceIdentities[]?.ServiceName]"""
+    script = 'all=$(api --show-error --fail "$1"); printf %s "$all" | jq --arg method "$2" --arg pod "$3" "$4"'
+    return json.loads(server.run(script, server.url("acl/tokens?stale"), f"{namespace}_", pod, program))
+
+
+def _upstream(server: Server, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
+    targets = [*server.call(f"discovery-chain/{name}?stale")["Chain"]["Targets"].values()]
+    services = sorted({target["Service"] for target in targets if not target.get("Peer")})
+    intentions = {service: _intention(server, source, service) for service in services}
+    instances, proxies = (len(server.call(f"health/{kind}/{name}?stale&passing")) for kind in ("service", "connect"))
+    return Upstream(name, targets, intentions, instances, proxies, clusters)
+
+
+def _intention(server: Server, source: str, destination: str) -> Json | None:
+    """Return the intention that decides about a call. Consul lists them in the order of their precedence."""
+    matches = server.call(f"connect/intentions/match?stale&by=destination&name={destination}")[destination]
+    own = (each for each in matches or () if each["SourceName"] in (source, "*") and not each.get("SourcePeer"))
+    return next(own, None)

@@ -1,0 +1,227 @@
+"""The steps from a pod's annotation to a call that arrives, each judged from the facts. Pure."""
+
+import re
+from collections.abc import Iterator, Sequence
+from typing import NamedTuple
+
+from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX
+from consul_cluster.identity import ENVOY
+from consul_cluster.kubernetes.pod_state import ENDING, pod_state
+from consul_cluster.operations.explain.facts import Facts, Json, Upstream, init_containers
+
+_REPLACE = "replace the pod, for example with kubectl rollout restart"
+
+
+class Finding(NamedTuple):
+    """What a step has found. It has failed if there is a `remedy`."""
+
+    step: str
+    text: str
+    remedy: str = ""
+
+
+def findings(facts: Facts) -> list[Finding]:
+    """Return a finding for each step, up to the first that fails."""
+    found: list[Finding] = []
+    for finding in _steps(facts):
+        found.append(finding)
+        if finding.remedy:
+            break
+    return found
+
+
+def as_lines(found: Sequence[Finding]) -> Iterator[str]:
+    """Yield a line for each finding, and then what to do."""
+    for finding in found:
+        yield f"{'FAIL' if finding.remedy else 'ok':<4}  {finding.step:<10}  {finding.text}"
+    if remedy := found[-1].remedy:
+        yield f"\nWhat to do: {remedy}"
+
+
+def _steps(facts: Facts) -> Iterator[Finding]:
+    """Yield the findings. A step may rely on those before it."""
+    yield Finding("annotation", *_annotation(facts))
+    yield Finding("sidecar", *_sidecar(facts))
+    yield Finding("login", *_login(facts))
+    checked = Finding("check", *_check(facts))
+    if checked.remedy and facts.upstream and facts.entries:
+        checked = Finding("check", f"the pod's own calls do not depend on it, but {checked.text}")
+    yield checked
+    if upstream := facts.upstream:
+        direct = upstream.instances and not upstream.proxies and upstream.name not in _upstream_ports(facts.pod)
+        if _is_meshed(facts.pod) and not direct:
+            yield Finding("upstream", *_declared(facts, upstream))
+            yield Finding("intention", *_intention(facts, upstream))
+            yield Finding("endpoints", *_endpoints(facts, upstream))
+        else:
+            yield Finding("upstream", *_outside_mesh(upstream))
+
+
+def _annotations(pod: Json) -> Json:
+    return pod["metadata"].get("annotations", {})
+
+
+def _is_meshed(pod: Json) -> bool:
+    return _annotations(pod).get(MESH, "false").strip().lower() != "false"
+
+
+def _upstream_ports(pod: Json) -> dict[str, str]:
+    return dict(re.findall(r"([^\s,:]+) *: *(\d+)", _annotations(pod).get(MESH, "")))
+
+
+def _logs(facts: Facts, container: str) -> str:
+    return f"kubectl -n {facts.pod['metadata']['namespace']} logs {facts.pod['metadata']['name']} -c {container}"
+
+
+def _annotation(facts: Facts) -> tuple[str, str]:
+    annotations, meshed = _annotations(facts.pod), _is_meshed(facts.pod)
+    labels = [key for key in facts.pod["metadata"].get("labels", ()) if key.startswith(PREFIX)]
+    if misplaced := [key for key in labels if key not in annotations and ENVOY not in init_containers(facts.pod)]:
+        return f"{misplaced[0]} is a label", f"Write it as an annotation of the pod template, and {_REPLACE}"
+    if not meshed and annotations.get(CHART_INJECT, "false") != "false":
+        remedy = f"Add the annotation {MESH} to the pod template: docs/mesh.md"
+        return f"{CHART_INJECT} is for the official chart, and is ignored", remedy
+    if not meshed and PORT not in annotations:
+        return f"the pod has neither {PORT} nor {MESH}", f"Add one to the pod template, and {_REPLACE}"
+    return ", ".join(f"{key} = {' '.join(annotations[key].split())}" for key in (PORT, MESH) if key in annotations), ""
+
+
+def _sidecar(facts: Facts) -> tuple[str, str]:
+    pod, settings, namespace = facts.pod, facts.settings, facts.pod["metadata"]["namespace"]
+    for setting in ("clientNamespaces", *(["meshNamespaces"] if _is_meshed(pod) else [])):
+        if namespace not in settings.get(setting, ()):
+            return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
+    wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else [])]
+    if missing := [name for name in wanted if name not in init_containers(pod)]:
+        first = "Only new pods get it" if settings.get("registerPods") else "Set registerPods, and run pulumi up"
+        return f"the pod has no container {missing[0]}", f"{first}: {_REPLACE}"
+    if pod_state(pod) == ENDING:
+        return "the pod is stopping", "Look at the pod that replaces it"
+    states = {each["name"]: each["state"] for each in pod["status"].get("initContainerStatuses", ())}
+    if "running" not in states.get(facts.sidecar, ()):
+        remedy = f"See why: kubectl -n {namespace} describe pod {pod['metadata']['name']}"
+        return f"{facts.sidecar} does not run; the pod: {pod_state(pod)}", remedy
+    return f"{facts.sidecar} runs", ""
+
+
+def _login(facts: Facts) -> tuple[str, str]:
+    account = facts.pod["spec"]["serviceAccountName"]
+    if not facts.settings["aclEnabled"]:
+        return "none is needed, because aclEnabled is false", ""
+    if not facts.logins:
+        return f"the pod has no token. {_last_line(facts)}", _connect(facts)
+    renamed = f", by the annotation consul.hashicorp.com/service-name of the ServiceAccount {account}"
+    return f"the pod has a token of the service {facts.service}{renamed if facts.service != account else ''}", ""
+
+
+def _last_line(facts: Facts) -> str:
+    return f"The sidecar says: {facts.log or 'nothing yet'}"
+
+
+def _connect(facts: Facts) -> str:
+    if "jq: error" in facts.log or "needs the annotation" in facts.log:
+        return "Correct the pod's annotations: docs/applications.md"
+    if facts.pod["spec"].get("hostNetwork"):
+        return "Remove hostNetwork: such a pod cannot reach the clients"
+    if "may not log in" in facts.log:
+        return "Add the ServiceAccount to serviceLogins, where others may have reserved its name, and run pulumi up"
+    return (
+        "Allow the pod to reach Kubernetes' API and port 8501 of the clients, if its namespace has NetworkPolicies. "
+        "If it can, run consul-cluster status"
+    )
+
+
+def _check(facts: Facts) -> tuple[str, str]:
+    if not facts.entries:
+        return f"the catalog has no instance of {facts.service} for the pod. {_last_line(facts)}", _connect(facts)
+    entry = min(facts.entries, key=lambda each: len(_failing(each)))
+    node, instance, failing = entry["Node"]["Node"], entry["Service"]["ID"], _failing(entry)
+    if not failing:
+        if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
+            return f"{instance} is a healthy instance of {facts.service} at {node}", ""
+        remedy = f"Unless the pod is new, set {PREFIX}check to what shows that it is ready: docs/workloads.md"
+        return f"{instance} is healthy, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
+    check = failing[0]
+    if check["CheckID"].startswith("_service_maintenance:"):
+        remedy = "End the maintenance: docs/workloads.md, Take a pod out"
+        return f"{instance} is in maintenance at {node}: {check['Notes']}", remedy
+    if check["CheckID"].endswith(":closed"):
+        return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
+    said = " ".join(check["Output"].split())[:200] or "not checked yet"
+    text = f"the check {check['Name']} of {instance} is {check['Status']}: {said}"
+    if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
+        return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
+    reach = "at 127.0.0.1, where Envoy checks it" if _is_meshed(facts.pod) else "to Consul's clients"
+    return text, f"Make the application ready. If it is, check that it answers {reach}, and see docs/workloads.md"
+
+
+def _failing(entry: Json) -> list[Json]:
+    """Return the checks that do not pass, those first that somebody has intended."""
+    failing = (check for check in entry["Checks"] if check["Status"] != "passing")
+    return sorted(failing, key=lambda check: not re.search("^_service_maintenance:|:closed$", check["CheckID"]))
+
+
+def _outside_mesh(upstream: Upstream) -> tuple[str, str]:
+    if upstream.proxies:
+        return f"{upstream.name} is in the mesh, and the pod is not", _add_upstream(upstream)
+    if not upstream.instances:
+        return f"{upstream.name} has no healthy instance", _explain_upstream(upstream)
+    return f"{upstream.name} is outside the mesh. Healthy instances: {upstream.instances}", ""
+
+
+def _add_upstream(upstream: Upstream) -> str:
+    return f"Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
+
+
+def _explain_upstream(upstream: Upstream) -> str:
+    return f"Check the name, and run this command for a pod of {upstream.name}"
+
+
+def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
+    ports = _upstream_ports(facts.pod)
+    if upstream.name not in ports:
+        return f"{upstream.name} is not in the annotation {MESH}", _add_upstream(upstream)
+    return f"the application must call {upstream.name} at 127.0.0.1:{ports[upstream.name]}", ""
+
+
+def _intention(facts: Facts, upstream: Upstream) -> tuple[str, str]:
+    texts: list[str] = []
+    for service, intention in upstream.intentions.items():
+        if intention is None:
+            remedy = f"Add {facts.service} to the list {service} of the setting intentions, and run pulumi up"
+            return f"no intention allows {facts.service} to call {service}", remedy
+        named = f"{intention['SourceName']} => {intention['DestinationName']}"
+        if intention.get("Action") == "deny":
+            return f"{named} denies the call", "Change this intention: docs/intentions.md"
+        texts.append(f"{named} allows {'only some HTTP requests' if intention.get('Permissions') else 'the call'}")
+    return "; ".join(texts) or "the peer decides", ""
+
+
+def _endpoints(facts: Facts, upstream: Upstream) -> tuple[str, str]:
+    read_log = f"Read Envoy's log: {_logs(facts, ENVOY)}"
+    if upstream.envoy_clusters is None:
+        return f"Envoy does not answer; the pod: {pod_state(facts.pod)}", read_log
+    clusters = [each for each in upstream.envoy_clusters if _leads_to(each["name"], upstream)]
+    if not clusters:
+        return f"Envoy has no configuration for {upstream.name}", f"{read_log}. Then run consul-cluster status"
+    states = [host["health_status"] for each in clusters for host in each.get("host_statuses", ())]
+    healthy = states.count({"eds_health_status": "HEALTHY"})
+    text = f"{healthy} of the {len(states)} instances of {upstream.name} that Envoy knows are healthy"
+    if healthy:
+        return text, ""
+    if any(state.get("failed_outlier_check") for state in states):
+        return f"{text}, because calls have failed", f"Allow calls to port 20000 of {upstream.name}, and read its logs"
+    if upstream.instances and not upstream.proxies:
+        return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
+    return text, _explain_upstream(upstream)
+
+
+def _leads_to(cluster: str, upstream: Upstream) -> bool:
+    """Return whether a cluster of Envoy is one of the upstream's. Consul may put a prefix with ~ before the name."""
+    name = cluster.rpartition("~")[2]
+    return any(
+        name.startswith(f"{target['Service']}.default.{target['Peer']}.")
+        if target.get("Peer")
+        else name == target["Name"]
+        for target in upstream.targets
+    )

@@ -1,0 +1,26 @@
+"""The arguments and options with which each command finds its cluster."""
+
+from typing import Annotated
+
+import typer
+
+Stack = Annotated[
+    str,
+    typer.Argument(
+        help="The stack. The current context of kubectl must be its Kubernetes cluster.",
+        metavar="STACK",
+        show_default=False,
+    ),
+]
+Component = Annotated[
+    str | None,
+    typer.Option(help="The name of the ConsulCluster, if the stack has several.", metavar="NAME", show_default=False),
+]
+Namespace = Annotated[
+    str | None,
+    typer.Option(
+        help="The namespace of the ConsulCluster, if the stack has several of the same name.",
+        metavar="NAMESPACE",
+        show_default=False,
+    ),
+]

@@ -1,0 +1,288 @@
+"""Ordinary workloads get the results of docs/workloads.md, and `consul-cluster explain` names what fails."""
+
+import json
+import re
+import subprocess
+import time
+from collections import Counter
+from collections.abc import Iterator
+from contextlib import ExitStack
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
+from tests.support.consul import Consul, server_names, wait_for
+from tests.support.mesh import CURL, healthy_proxies, prepare, with_mesh
+from tests.support.operations import consul_cluster
+from tests.support.pods import IDLE, running
+from tests.support.settings import E2E_DEVELOPMENT
+from tests.support.sites import BLIP, UNREADY, explained, http_probe, site
+from tests.support.stack import PROJECT_DIR, Stack
+from tools.devcluster import faults
+from tools.devcluster.local_kubernetes import LocalKubernetes
+
+NAMESPACE = "consul"
+PAGE = (PROJECT_DIR / "docs" / "workloads.md").read_text()
+UPSTREAMS = {"api": 9000, "slow": 9001, "hasty": 9002, "db-0": 9003, "closed": 9004}
+RESOURCES = {"requests": {"cpu": "50m", "memory": "64Mi"}, "limits": {"cpu": "400m", "memory": "64Mi"}}
+
+in_and_outside_the_mesh = pytest.mark.parametrize("meshed", ["true", "false"], ids=["mesh", "plain"])
+
+
+@pytest.fixture(scope="module")
+def mesh(cluster: LocalKubernetes) -> Consul:
+    return prepare(cluster)
+
+
+@pytest.fixture(scope="module")
+def stack(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+    """Yield a stack with the manual's config entries, while `caller` runs."""
+    stack = Stack(tmp_path_factory.mktemp("workloads"), kubeconfig=cluster.kubeconfig)
+    examples = re.findall("consul-cluster:configEntries:(.*?)```", PAGE, re.DOTALL)
+    entries = [entry for example in examples for entry in yaml.safe_load(example.replace("reports", "slow"))]
+    entries.append({"Kind": "service-defaults", "Name": "hasty", "Protocol": "http"})
+    settings = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")}
+    allowed = {name: ["caller"] for name in ("api", "slow", "hasty", "db")}
+    stack.configure(with_mesh(settings | {"registrationResources": RESOURCES}, *entries, **allowed))
+    caller = application("caller", IDLE, mesh=",".join(f"{name}:{port}" for name, port in UPSTREAMS.items()))
+    with stack.updated(NAMESPACE), running(mesh, account("caller"), account("api"), caller):
+        yield stack
+
+
+@pytest.fixture
+def consul(stack: Stack) -> Consul:
+    consul = Consul(stack.kubeconfig, NAMESPACE, stack.outputs()["managementToken"])
+    consul.wait_healthy()
+    return consul
+
+
+def healthy(consul: Consul, service: str = "api") -> list[str]:
+    return sorted({each["Service"]["Meta"]["pod-name"] for each in instances(consul, service)})
+
+
+def answers(mesh: Consul, upstream: str) -> set[str]:
+    return {*mesh.run("caller", *CURL, f"127.0.0.1:{UPSTREAMS[upstream]}/[1-20]").split()}
+
+
+def dns_lookup(stack: Stack, service: str) -> str:
+    """Return a command that succeeds if the service's name resolves."""
+    address = stack.outputs()["dnsAddress"].removesuffix(":53")
+    return f"timeout 2 nslookup -type=a {service}.service.consul. {address} | grep -q ^Name"
+
+
+@in_and_outside_the_mesh
+def test_an_unready_pod_gets_no_calls(stack: Stack, mesh: Consul, consul: Consul, meshed: str) -> None:
+    with running(mesh, *(site(name, http_probe("/ready"), "api", port="http", mesh=meshed) for name in "ab")):
+        wait_for("two instances", lambda: healthy(consul) == ["a", "b"])
+        assert "is a healthy instance of api" in explained(stack, "mesh/b")
+        mesh.run("b", "touch", UNREADY)
+        mesh.kubectl("wait", "--for=condition=Ready=false", "pod/b")
+        wait_for("critical instance", lambda: healthy(consul) == ["a"], 10)
+        assert re.search("FAIL  check .* 503", explained(stack, "mesh/b", check=False))
+        if meshed == "true":
+            assert answers(mesh, "api") == {"a"}
+            assert "1 of the 2 instances of api" in explained(stack, "mesh/caller", "api")
+        else:
+            assert "api is not in the mesh" in explained(stack, "mesh/caller", "api", check=False)
+        mesh.run("b", "rm", UNREADY)
+        wait_for("two instances", lambda: healthy(consul) == ["a", "b"])
+
+
+@in_and_outside_the_mesh
+def test_a_check_has_the_headers_and_the_tolerance_of_its_probe(
+    stack: Stack, mesh: Consul, consul: Consul, meshed: str
+) -> None:
+    pods = [
+        site("host", http_probe("/host", "shop.test"), "api", port="8080", check="/host", mesh=meshed),
+        site("late", http_probe("/wait/3", timeoutSeconds=5), "api", port="8080", check="/wait/3", mesh=meshed),
+        # Kubernetes probes so rarely that the check gets the one bad answer.
+        site("blip", http_probe("/ready", periodSeconds=30), port="8080", mesh=meshed),
+    ]
+    with running(mesh, account("blip"), *pods):
+        wait_for("instances", lambda: healthy(consul) == ["host", "late"] and healthy(consul, "blip"))
+        lookups = f"for _ in $(seq 30); do {dns_lookup(stack, 'blip')} || echo missing; sleep 0.25; done"
+        assert mesh.run("blip", "sh", "-c", f"touch {BLIP}; {lookups}; [ ! -e {BLIP} ]") == ""
+
+
+def test_a_service_account_of_the_official_chart_names_its_service(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    named = account("prod-cart", **{"consul.hashicorp.com/service-name": "cart"})
+    with running(mesh, named, site("cart", None, "prod-cart", port="http", mesh="true")):
+        wait_for("instance", lambda: healthy_proxies(consul, "cart"))
+        assert "service cart, by the annotation consul.hashicorp.com/service-name" in explained(stack, "mesh/cart")
+    assert instances(consul, "cart", "") == []
+
+
+@pytest.mark.usefixtures("stack")
+def test_a_setting_fits_the_sidecar_into_a_limit_range(mesh: Consul) -> None:
+    rules = {"min": RESOURCES["requests"], "max": RESOURCES["limits"], "maxLimitRequestRatio": {"cpu": "8"}}
+    limits = {"apiVersion": "v1", "kind": "LimitRange", "metadata": {"name": "limits"}}
+    made = application("api", port="80")
+    made["spec"]["containers"][0]["resources"] = RESOURCES
+    with running(mesh, limits | {"spec": {"limits": [{"type": "Container", **rules}]}}):
+        wait_for("LimitRange", lambda: "maximum cpu usage" in tried(mesh, application("api", mesh="true")))
+        assert tried(mesh, made) == "pod/tried created (server dry run)\n"
+
+
+@in_and_outside_the_mesh
+@pytest.mark.usefixtures("stack")
+@pytest.mark.parametrize("options", [[], ["--server-side"]], ids=["client", "server"])
+def test_a_pod_can_be_applied_again(mesh: Consul, meshed: str, options: list[str]) -> None:
+    made = application("api", port="8080", mesh=meshed)
+    first = made["spec"]["containers"][0] | {"name": "first", "command": ["true"]}
+    made["spec"] |= {"initContainers": [first], "volumes": [{"name": "own", "emptyDir": {}}]}
+    try:
+        for _ in range(2):
+            mesh.kubectl("apply", *options, "--filename=-", stdin=json.dumps(made))
+        (pod,) = mesh.objects("pods", "--selector=app=api")
+        assert pod["spec"]["terminationGracePeriodSeconds"] == 30
+    finally:
+        mesh.kubectl("delete", "pod", "api")
+
+
+def test_copies_of_a_pod(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    with running(mesh, site("a", http_probe("/ready"), "api", port="http", mesh="true")), ExitStack() as copies:
+        (live,) = mesh.objects("pods", "--selector=app=api")
+        metadata = {key: live["metadata"][key] for key in ("labels", "annotations")} | {"name": "b"}
+        copy: dict[str, Any] = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": live["spec"]}
+        copy["spec"]["containers"][0]["readinessProbe"] = http_probe("/host", "shop.test")
+        copies.enter_context(running(mesh, copy))
+        mesh.run("b", "touch", UNREADY)
+        copies.callback(mesh.kubectl, "delete", "pod", "debugged")
+        mesh.kubectl("debug", "a", "--copy-to=debugged", "--profile=restricted", "--container=main", "--", *WEB_SERVER)
+        mesh.kubectl("wait", "--for=condition=Ready", "pod/debugged")
+        time.sleep(8)
+        assert answers(mesh, "api") == {"a", "b"}
+        assert "the pod has neither" in explained(stack, "mesh/debugged", check=False)
+        metadata["annotations"]["consul-cluster/mesh"] = "false"
+        assert "If the pod is a copy of another" in tried(mesh, copy)
+
+
+def test_the_manuals_entries_reach_one_member_of_a_stateful_set(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    members = workload("StatefulSet", site("db", port="http", mesh="true"))
+    members["spec"] |= {"replicas": 2, "podManagementPolicy": "Parallel"}
+    with running(mesh, account("db"), members):
+        wait_for("both members", lambda: healthy_proxies(consul, "db") == ["db-0", "db-1"])
+        wait_for("answers of the first member alone", lambda: answers(mesh, "db-0") == {"db-0"})
+        assert "caller => db allows the call" in explained(stack, "mesh/caller", "db-0")
+
+
+def test_what_the_manual_says_about_the_protocol_http(mesh: Consul, consul: Consul) -> None:
+    def started(upstream: str, path: str, *options: str) -> str:
+        url = f"127.0.0.1:{UPSTREAMS[upstream]}/{path}"
+        return " ".join(
+            (*CURL, "--max-time 30 --write-out '%{http_code}'", *options, url, f">/tmp/{upstream}-{path[0]} 2>&1 &")
+        )
+
+    names = ("slow", "hasty")
+    with running(mesh, *map(account, names), *(site(name, port="http", mesh="true") for name in names)):
+        wait_for("answers", lambda: all(answers(mesh, name) == {name} for name in names))
+        calls = [started(name, path) for name in names for path in ("wait/17", "stream")]
+        mesh.run("caller", "sh", "-c", f"{' '.join(calls)} wait")
+        said = {file: mesh.run("caller", "cat", f"/tmp/{file}") for file in ("slow-w", "slow-s", "hasty-w", "hasty-s")}  # noqa: S108
+        assert (said["slow-w"], said["slow-s"]) == ("slow\n200", "first\nlast\n200")
+        assert said["hasty-w"].endswith("504")
+        assert "last" not in said["hasty-s"]
+        status = (*CURL, "--output", "/dev/null", "--write-out", "%{http_code}")
+        assert mesh.run("caller", *status, "--http1.0", "127.0.0.1:9002") == "426"
+        upgrade = ("--header", "Connection: Upgrade", "--header", "Upgrade: websocket")
+        assert "101" in mesh.run("caller", *status, *upgrade, "127.0.0.1:9002/socket", check=False)
+
+
+def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    def failed(*arguments: str) -> str:
+        *_, step, _, remedy = explained(stack, *arguments, check=False).splitlines()
+        assert remedy.startswith("What to do: ")
+        return " ".join(step.split())
+
+    cut_off = {"podSelector": {"matchLabels": {"app": "closed"}}, "policyTypes": ["Egress"]}
+    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "closed"}}
+    closed, migrated = site("closed", port="http"), application("api")
+    # Until the network knows the new pod, it may let packets pass.
+    closed["spec"]["initContainers"] = [migrated["spec"]["containers"][0] | {"name": "wait", "command": ["sleep", "3"]}]
+    migrated["metadata"]["annotations"] = {"consul.hashicorp.com/connect-inject": "true"}
+    command = site(
+        "command", {"exec": {"command": ["test", "!", "-e", UNREADY]}, "periodSeconds": 1}, "api", port="http"
+    )
+    elsewhere = Consul(stack.kubeconfig, "default")
+    with (
+        running(mesh, policy | {"spec": cut_off}, account("closed"), closed, migrated, command),
+        running(elsewhere, application("default", port="8080")),
+    ):
+        mesh.run("command", "touch", UNREADY)
+        assert failed("mesh/api").startswith("FAIL annotation consul.hashicorp.com/connect-inject")
+        assert failed("default/default") == "FAIL sidecar the namespace default is not in clientNamespaces"
+        assert failed("mesh/closed").startswith("FAIL login the pod has no token")
+        mesh.kubectl("wait", "--for=condition=Ready=false", "pod/command")
+        assert failed("mesh/command").endswith("gets calls, but Kubernetes says: Running, not ready")
+        assert failed("mesh/caller") == "FAIL check the pod has no port, and takes no calls"
+        assert failed("mesh/caller", "other").startswith("FAIL upstream other is not in the annotation")
+        assert failed("mesh/caller", "closed") == "FAIL intention no intention allows caller to call closed"
+        assert failed("mesh/caller", "slow").startswith("FAIL endpoints 0 of the 0 instances of slow")
+    assert "There is no pod mesh/api" in explained(stack, "mesh/api", check=False)
+
+
+@in_and_outside_the_mesh
+def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul: Consul, meshed: str) -> None:
+    (example,) = re.findall("```sh\n([^`]*consul maint.*?)```", PAGE, re.DOTALL)
+
+    def maintain(option: str) -> str:
+        """Run the manual's command, and return the client."""
+        (entry,) = wait_for("one registration", lambda: len(found := instances(consul, "api", "")) == 1 and found)
+        script = example.replace("-enable -reason repair", option).replace("CLIENT", entry["Node"]["Node"])
+        script = script.replace("INSTANCE", entry["Service"]["ID"])
+        subprocess.run(["bash", "-euo", "pipefail", "-c", script], env=stack.environment, check=True, timeout=60)
+        return entry["Node"]["Node"]
+
+    def clients() -> list[str]:
+        assert not instances(consul, "api")
+        assert not healthy_proxies(consul, "api")
+        return [each["Node"]["Node"] for each in instances(consul, "api", "")]
+
+    with running(mesh, site("a", None, "api", port="http", mesh=meshed)):
+        wait_for("instance", lambda: healthy(consul))
+        client = maintain("-enable -reason repair")
+        wait_for("maintenance", lambda: not healthy(consul) and not healthy_proxies(consul, "api"))
+        consul.kubectl("delete", "pod", client, "--wait=false")
+        for moved in (lambda found: client not in found, lambda found: found == [client]):
+            deadline = time.monotonic() + 120
+            while not moved(clients()):
+                assert time.monotonic() < deadline
+        assert f"in maintenance at {client}: repair" in explained(stack, "mesh/a", check=False)
+        maintain("-disable")
+        wait_for("instance", lambda: healthy(consul) and (meshed == "false" or healthy_proxies(consul, "api")))
+
+
+def test_instances_are_spread_again_after_a_rolling_update(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    def places() -> list[tuple[str, str]]:
+        return sorted((each["Service"]["ID"], each["Node"]["Node"]) for each in instances(consul, "api"))
+
+    many = workload("Deployment", application("api", port="8080"))
+    many["spec"]["replicas"] = 12
+    with running(mesh, many):
+        before = wait_for("instances", lambda: len(found := places()) == 12 and found, 120)
+        assert len(Counter(node for _, node in before)) > 1
+        consul.kubectl("rollout", "restart", "statefulset/consul-client")
+        consul.kubectl("rollout", "status", "statefulset/consul-client")
+        wait_for("instances at their first clients", lambda: places() == before, 120)
+    wait_for("end of the instances", lambda: not instances(consul, "api", ""))
+    agents = json.loads(consul_cluster(stack, "status", stack.name, "--json"))["agents"]
+    assert [0 < agent["memoryNeedPercent"] < 75 for agent in agents] == [True] * 6
+
+
+@pytest.mark.parametrize("frozen", [2, 3], ids=["no leader", "no server"])
+def test_names_resolve_while_servers_are_away(
+    cluster: LocalKubernetes, stack: Stack, mesh: Consul, consul: Consul, frozen: int
+) -> None:
+    lookup = dns_lookup(stack, "api")
+    with running(mesh, site("a", None, "api", port="http")), ExitStack() as thaw:
+        wait_for("name", lambda: mesh.run("a", "sh", "-c", f"{lookup} && echo found"))
+        for server in server_names(frozen):
+            faults.freeze(cluster, NAMESPACE, server)
+            thaw.callback(faults.thaw, cluster, NAMESPACE, server)
+        # Longer than the clients trust a token, and than gossip needs to find the servers dead.
+        assert mesh.run("a", "sh", "-c", f"for second in $(seq 45); do {lookup} || echo $second; sleep 1; done") == ""
+        thaw.close()
+        consul.wait_healthy(seconds=180)
+    wait_for("end of the name", lambda: mesh.run("caller", "sh", "-c", f"{lookup} || echo gone"), 180)

@@ -1,0 +1,46 @@
+"""An application with the habits of ordinary web servers: a readiness endpoint, virtual hosts, slow answers."""
+
+from typing import Any
+
+from tests.support.applications import application
+from tests.support.operations import consul_cluster
+from tests.support.stack import Stack
+
+# While the first file exists, /ready fails. With the second, it fails once.
+UNREADY, BLIP = "/tmp/unready", "/tmp/blip"  # noqa: S108 - in the pod
+
+_ANSWER = rf"""
+read -r _ path _ || exit
+status="200 OK" host=
+while read -r key value && [ ${{#key}} -gt 1 ]; do case $key in [Hh]ost:) host=$value ;; esac; done
+case $path in
+/ready) if [ -e {UNREADY} ] || rm {BLIP} 2>/dev/null; then status="503 Busy"; fi ;;
+/host) case $host in shop.test*) ;; *) status="400 Unknown Host" ;; esac ;;
+/wait/*) sleep ${{path##*/}} ;;
+/stream) printf 'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nfirst\n'; sleep 17; echo last; exit ;;
+/socket) printf 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n'
+    sleep 1; exit ;;
+esac
+printf "HTTP/1.1 $status\r\nConnection: close\r\n\r\n$HOSTNAME\n"
+"""
+
+
+def site(name: str, probe: dict[str, Any] | None = None, account: str = "", **annotations: str) -> dict[str, Any]:
+    """Return a pod that answers with its name at the port `http`, 8080."""
+    command = ["sh", "-c", 'trap exit TERM; nc -ll -p 8080 -e sh -c "$0" & wait', _ANSWER]
+    made = application(account or name, command, **annotations)
+    made["metadata"]["name"] = name
+    made["spec"]["containers"][0]["ports"] = [{"name": "http", "containerPort": 8080}]
+    if probe:
+        made["spec"]["containers"][0]["readinessProbe"] = probe
+    return made
+
+
+def http_probe(path: str, host: str = "", **fields: int) -> dict[str, Any]:
+    headers = [{"name": "Host", "value": host}] if host else []
+    return {"httpGet": {"path": path, "port": "http", "httpHeaders": headers}, "periodSeconds": 2, **fields}
+
+
+def explained(stack: Stack, *arguments: str, check: bool = True) -> str:
+    """Return what `consul-cluster explain` prints. `check` is whether all its steps must succeed."""
+    return consul_cluster(stack, "explain", stack.name, *arguments, check=check)
