@@ -1,6 +1,7 @@
-"""Print the table of docs/benchmarks.md: `make bench`, or `python -m tools.bench --rounds 2 --cold`."""
+"""Print the table of docs/benchmarks.md: `make bench`, or `python -m tools.bench --rounds 2 --only mesh`."""
 
 import tempfile
+from enum import StrEnum
 from pathlib import Path
 from typing import Annotated
 
@@ -10,34 +11,54 @@ from rich.console import Console
 from rich.table import Table
 
 from tools import toolchain
-from tools.bench import bring_up, make_up, previews, scores, sidecars
+from tools.bench import bring_up, capacity, make_up, previews, scores, sidecars
 from tools.bench.figures import Figure
 from tools.devcluster.local_kubernetes import LocalKubernetes
+
+
+class Part(StrEnum):
+    """A part of the table."""
+
+    SCORES = "scores"
+    MAKE = "make"
+    PREVIEWS = "previews"
+    UP = "up"
+    MESH = "mesh"
+    PODS = "pods"
+    SIMULATED = "simulated"
+
+
+_ON_A_CLUSTER = {
+    Part.PREVIEWS: previews.measure,
+    Part.UP: bring_up.measure,
+    Part.MESH: sidecars.measure,
+    Part.PODS: capacity.real_pods,
+    Part.SIMULATED: capacity.simulated_pods,
+}
 
 
 def main(
     rounds: Annotated[int, typer.Option(help="How often to measure each figure.")] = 5,
     cold: Annotated[bool, typer.Option(help="Also build everything once with an empty cache.")] = False,
+    only: Annotated[list[Part] | None, typer.Option(help="Measure only this part. Can be repeated.")] = None,
 ) -> None:
     """Measure everything in one run, because ratios depend less on the machine's speed than figures do."""
-    console = Console()
+    console, parts = Console(), only or [*Part]
     with tempfile.TemporaryDirectory() as folder:
-        checked = scores.measure(Path(folder) / "scores", console)
-        making = make_up.measure(Path(folder) / "make", cold, console)
+        checked = scores.measure(Path(folder) / "scores", console) if Part.SCORES in parts else []
+        figures = make_up.measure(Path(folder) / "make", cold, console) if Part.MAKE in parts else []
         cluster = LocalKubernetes(name="bench", state=Path(folder) / "devcluster")
         try:
             cluster.up()
             cluster.load_image(toolchain.consul_image())
-            figures = [
-                *making,
-                *previews.measure(Path(folder) / "previews", cluster, rounds, console),
-                *bring_up.measure(Path(folder) / "up", cluster, rounds, console),
-                *sidecars.measure(Path(folder) / "mesh", cluster, rounds, console),
-                *checked,
-            ]
+            for part, measure in _ON_A_CLUSTER.items():
+                if part in parts:
+                    for figure in measure(Path(folder) / part, cluster, rounds, console):
+                        console.print(*filter(None, figure.row()), sep=" | ", soft_wrap=True)
+                        figures.append(figure)
         finally:
             cluster.down()
-    Console(width=200).print(table(figures))
+    Console(width=200).print(table([*figures, *checked]))
 
 
 def table(figures: list[Figure]) -> Table:

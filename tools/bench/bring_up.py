@@ -17,13 +17,10 @@ from tests.support.manifests import deployed
 from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import Stack
-from tools.bench.figures import Figure, seconds
+from tools.bench.figures import YARDSTICK, Figure, seconds
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _AGENTS = 6
-
-# kubectl has no counterpart of a checked update, so this version of the program is the yardstick.
-_YARDSTICK = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 
 
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
@@ -41,16 +38,14 @@ def _measure(
 ) -> list[Figure]:
     stack = Stack(folder, kubeconfig=cluster.kubeconfig)
     stack.configure(settings)
-    yardstick = Stack(
-        folder / "other", kubeconfig=cluster.kubeconfig, project=extracted(_YARDSTICK, folder / "program")
-    )
+    yardstick = Stack(folder / "other", kubeconfig=cluster.kubeconfig, project=extracted(YARDSTICK, folder / "program"))
     yardstick.configure(settings)
     consul = Consul(cluster.kubeconfig, settings["namespace"])
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
-    rolled = Figure(f"{name}: rolling update", f"with commit {_YARDSTICK[:7]}", "≤ 0.7")
-    destroy = Figure(f"{name}: destroy", f"with commit {_YARDSTICK[:7]}", "≤ 0.4")
+    rolled = Figure(f"{name}: rolling update", f"with commit {YARDSTICK[:7]}", "≤ 0.7")
+    destroy = Figure(f"{name}: destroy", f"with commit {YARDSTICK[:7]}", "≤ 0.4")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
     for number in range(rounds):
@@ -67,7 +62,7 @@ def _measure(
         rolled.samples.append(_rolling_update(stack))
         destroy.samples.append(_destroy(stack, consul))
 
-        console.print(f"{name}: commit {_YARDSTICK[:7]} {number + 1} of {rounds}")
+        console.print(f"{name}: commit {YARDSTICK[:7]} {number + 1} of {rounds}")
         yardstick.up()
         rolled.other.append(_rolling_update(yardstick))
         destroy.other.append(_destroy(yardstick, consul))

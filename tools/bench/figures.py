@@ -7,6 +7,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from statistics import median
 
+YARDSTICK = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
+"""The version of the program to compare with where kubectl has no counterpart, as for a checked update."""
+
 
 @dataclass
 class Figure:
@@ -23,7 +26,7 @@ class Figure:
         """Return the cells of the figure's row."""
 
         def cell(samples: list[float]) -> str:
-            return f"{median(samples):.3g} {self.unit}" if samples else ""
+            return f"{float(f'{median(samples):.3g}'):g} {self.unit}" if samples else ""
 
         ratio = f"{median(self.samples) / median(self.other):.2f}" if self.other else ""
         aim = f"{self.aim} (missed)" if self.missed else self.aim

@@ -3,20 +3,24 @@
 import json
 import re
 import time
+from contextlib import ExitStack
 from pathlib import Path
 from statistics import quantiles
 from typing import Any
 
 from rich.console import Console
 
+from consul_cluster.identity import ENVOY
 from tests.support.applications import account, application
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import IDLE, running
+from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT
-from tests.support.stack import Stack
+from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
-from tools.bench.figures import Figure, seconds
+from tools.bench.figures import YARDSTICK, Figure, seconds
+from tools.bench.usage import next_usage
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _CALLS = 20_000
@@ -35,16 +39,24 @@ _ANSWER = {
 
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
     """Bring up a stack with the mesh, and call the same server with and without it, in each round."""
-    mesh, stack = prepare(cluster), Stack(folder, kubeconfig=cluster.kubeconfig)
+    mesh = prepare(cluster)
+    stack = Stack(folder, kubeconfig=cluster.kubeconfig, project=extracted(YARDSTICK, folder / "program"))
     stack.configure(with_mesh(E2E_DEVELOPMENT, store=["caller"]))
     pods = [
-        _server("store", port="8080", mesh="true"),
-        _server("direct"),
+        web_server("store", port="8080", mesh="true"),
+        web_server("direct"),
         application("caller", IDLE, mesh="store:5432"),
     ]
     accounts = [account(each["metadata"]["name"]) for each in pods]
-    with stack.updated(E2E_DEVELOPMENT["namespace"]), running(mesh, *accounts, *pods):
-        return _measure(mesh, rounds, console)
+    ready = Figure("mesh: a new pod is ready", f"with commit {YARDSTICK[:7]}", "≤ 0.5")
+    with stack.updated(E2E_DEVELOPMENT["namespace"]):
+        console.print(f"mesh: new pods, with commit {YARDSTICK[:7]} and with this one")
+        ready.other = [_seconds_until_ready(mesh) for _ in range(rounds)]
+        stack.project = PROJECT_DIR
+        stack.up()
+        ready.samples = [_seconds_until_ready(mesh) for _ in range(rounds)]
+        with running(mesh, *accounts, *pods):
+            return [ready, *_measure(mesh, rounds, console)]
 
 
 def _measure(mesh: Consul, rounds: int, console: Console) -> list[Figure]:
@@ -54,8 +66,8 @@ def _measure(mesh: Consul, rounds: int, console: Console) -> list[Figure]:
     fresh = Figure("mesh: latency with a new connection, median", against, unit="ms")
     rate = Figure(f"mesh: requests a second, {_AT_ONCE} at a time", "direct calls", unit="thousand")
     busy = Figure("mesh: Envoy's processor time for 1000 requests", unit="ms")
-    idle = Figure("mesh: Envoy's processor time, idle", "of the sidecar that registers", unit="ms/s")
-    memory = Figure("mesh: Envoy's memory", "of the sidecar that registers", unit="MiB")
+    idle = Figure("mesh: Envoy's processor time, idle", unit="ms/s")
+    memory = Figure("mesh: Envoy's memory", unit="MiB")
     for number in range(rounds):
         console.print(f"mesh: {number + 1} of {rounds}")
         for address, side in ((through, "samples"), (direct, "other")):
@@ -64,23 +76,27 @@ def _measure(mesh: Consul, rounds: int, console: Console) -> list[Figure]:
             getattr(slow, side).append(percentiles[98])
             getattr(fresh, side).append(_latencies(mesh, address, 300, "--header", "Connection: close")[49])
         rate.other.append(_thousands_a_second(mesh, direct))
-        before = _usage(mesh)
+        before = next_usage(mesh, ENVOY)["store"]
         rate.samples.append(_thousands_a_second(mesh, through))
-        after = _usage(mesh)
+        after = next_usage(mesh, ENVOY)["store"]
         time.sleep(_IDLE_SECONDS)
-        later = _usage(mesh)
-        busy.samples.append((after["cpu", "envoy"][0] - before["cpu", "envoy"][0]) * 1000 / (_CALLS / 1000))
-        for name, side in (("envoy", "samples"), ("register", "other")):
-            (used, at), (used_before, at_before) = later["cpu", name], after["cpu", name]
-            getattr(idle, side).append((used - used_before) * 1000 / (at - at_before))
-            getattr(memory, side).append(later["memory", name][0] / 2**20)
+        later = next_usage(mesh, ENVOY)["store"]
+        busy.samples.append((after.seconds - before.seconds) * 1000 / (_CALLS / 1000))
+        idle.samples.append(later.rate_since(after))
+        memory.samples.append(later.mib)
     return [typical, slow, fresh, rate, busy, idle, memory]
 
 
-def _server(name: str, **annotations: str) -> dict[str, Any]:
+def _seconds_until_ready(mesh: Consul) -> float:
+    """Return the time from the creation of a pod in the mesh until it is ready."""
+    with running(mesh, account("new")), ExitStack() as stack:
+        return seconds(lambda: stack.enter_context(running(mesh, application("new", port="8080", mesh="store:5432"))))
+
+
+def web_server(name: str, number: int = 8080, **annotations: str) -> dict[str, Any]:
     """Return a pod that answers every request at once. Envoy is the fastest web server at hand."""
     listener = {
-        "address": {"socket_address": {"address": "0.0.0.0", "port_value": 8080}},  # noqa: S104 - in its pod
+        "address": {"socket_address": {"address": "0.0.0.0", "port_value": number}},  # noqa: S104 - in its pod
         "filter_chains": [{"filters": [{"name": "answer", "typed_config": _ANSWER}]}],
     }
     config = json.dumps({"static_resources": {"listeners": [listener]}})
@@ -105,16 +121,3 @@ def _latencies(mesh: Consul, address: str, count: int, *options: str) -> list[fl
 def _thousands_a_second(mesh: Consul, address: str) -> float:
     options = ("--parallel", "--parallel-immediate", "--parallel-max", str(_AT_ONCE))
     return _CALLS / 1000 / seconds(lambda: _calls(mesh, address, _CALLS, *options))
-
-
-def _usage(mesh: Consul) -> dict[tuple[str, str], tuple[float, float]]:
-    """Return the kubelet's next figures of the sidecars of `store`, with their times: `cpu` in s, `memory` in bytes."""
-    node, asked = mesh.kubectl("get", "pod", "store", "--output=jsonpath={.spec.nodeName}"), time.time()
-    sample = r'^container_(cpu|memory)_\w+\{container="consul-(envoy|register)[^}]*pod="store"\} (\S+) (\d+)$'
-
-    def measured() -> dict[tuple[str, str], tuple[float, float]]:
-        found = re.findall(sample, mesh.kubectl("get", "--raw", f"/api/v1/nodes/{node}/proxy/metrics/resource"), re.M)
-        usage = {(what, name): (float(value), int(at) / 1000) for what, name, value, at in found}
-        return usage if all(at > asked for _, at in usage.values()) else {}
-
-    return wait_for("new figures of the kubelet", measured)

@@ -22,17 +22,17 @@ _PODS_WEIGHT = 6
 
 def kill(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None = None) -> None:
     """Send SIGKILL to the processes of a pod's container, by default its first."""
-    _signal(_container_processes(cluster, namespace, pod, container), signal.SIGKILL)
+    _signal(container_processes(cluster, namespace, pod, container), signal.SIGKILL)
 
 
 def freeze(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None = None) -> None:
     """Send SIGSTOP to the processes of a pod's container. It keeps its connections, but does not answer."""
-    _signal(_container_processes(cluster, namespace, pod, container), signal.SIGSTOP)
+    _signal(container_processes(cluster, namespace, pod, container), signal.SIGSTOP)
 
 
 def thaw(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None = None) -> None:
     """Send SIGCONT to the processes of a pod's container, to undo `freeze`."""
-    _signal(_container_processes(cluster, namespace, pod, container), signal.SIGCONT)
+    _signal(container_processes(cluster, namespace, pod, container), signal.SIGCONT)
 
 
 def exhaust_memory(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None = None) -> None:
@@ -150,7 +150,8 @@ def _machine(cluster: LocalKubernetes, name: str) -> Machine:
     return cluster.fleet.worker(_node(cluster, name))
 
 
-def _container_processes(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None) -> list[int]:
+def container_processes(cluster: LocalKubernetes, namespace: str, pod: str, container: str | None) -> list[int]:
+    """Return the IDs of the processes of a container; without a name, of the pod's first one."""
     return _container(cluster, namespace, pod, container)[1]
 
 

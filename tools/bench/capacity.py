@@ -1,0 +1,195 @@
+"""Real and simulated pods on the settings of Pulumi.prod.yaml, through a rolling update and the loss of a client."""
+
+import json
+import select
+import shutil
+import subprocess
+import sys
+import time
+from collections import Counter
+from collections.abc import Callable, Generator, Iterator
+from contextlib import contextmanager
+from dataclasses import asdict
+from pathlib import Path
+from statistics import mean
+
+from rich.console import Console
+
+from consul_cluster.agents.memory import NEED_METRICS
+from consul_cluster.catalog.sidecar import sidecar_command
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from tests.support.applications import account, application, instances, workload
+from tests.support.consul import Consul, client_names, wait_for
+from tests.support.image import debian_program
+from tests.support.mesh import prepare, with_mesh
+from tests.support.pods import running
+from tests.support.stack import PROJECT_DIR, Stack
+from tools.bench.disturbance import Instances, disturbed
+from tools.bench.figures import Figure
+from tools.bench.sidecars import web_server
+from tools.bench.simulated_pods import Setup
+from tools.bench.usage import next_usage
+from tools.devcluster.faults import container_processes
+from tools.devcluster.local_kubernetes import LocalKubernetes
+
+_NAMESPACE = "consul"
+_REAL_PODS = 100
+# Two cores do not hold 1,000: docs/benchmarks.md.
+_SIMULATED_STEPS = (0, 300)
+_SERVICES, _UPSTREAMS = 200, 3
+
+# A sidecar looks for copies of its instance for two minutes, and reads its configuration every five.
+_SETTLE_SECONDS, _IDLE_SECONDS = 120, 300
+_USAGE_SECONDS, _AWAY_SECONDS, _RETURN_SECONDS, _START_SECONDS = 15, 45, 60, 600
+
+
+def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
+    """Measure pods outside the mesh, once."""
+    load, real = f"{_REAL_PODS} pods", workload("Deployment", application("real", port="8080", check="/health"))
+    real["spec"]["replicas"] = _REAL_PODS
+    with _production(folder, cluster) as (stack, consul, mesh), running(mesh, account("real"), real):
+        console.print(f"{load}: start, and stay idle for 7 minutes")
+        wait_for("pods", lambda: len(instances(consul, "real")) == _REAL_PODS, _START_SECONDS)
+        yield _idle_sidecars(mesh)
+        yield from _sizes(consul, load)
+        yield from _disturb(stack, consul, _REAL_PODS, load, console)
+        # Pods that stop would leave no processor time for the destroy.
+        mesh.kubectl("delete", "deployment", "real", "--cascade=foreground", timeout=_START_SECONDS)
+
+
+def simulated_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
+    """Measure more and more simulated pods in the mesh, once."""
+    host = web_server("host", STATUS_PORT)
+    # Without a request, it gets no processor time on a busy machine, and all checks fail.
+    host["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "500m"}}
+    with (
+        _production(folder, cluster) as (stack, consul, mesh),
+        running(mesh, account("host"), host),
+        _simulation(cluster, stack, consul, mesh) as grow,
+    ):
+        for count in _SIMULATED_STEPS:
+            console.print(f"{count} in the mesh")
+            grow(count)
+            yield from _sizes(consul, f"{count} in the mesh")
+        yield from _disturb(stack, consul, _SIMULATED_STEPS[-1], f"{_SIMULATED_STEPS[-1]} in the mesh", console)
+
+
+@contextmanager
+def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack, Consul, Consul]]:
+    """Yield the stack prod, its cluster, and the namespace of the pods."""
+    cluster.add_provisioner()
+    folder.mkdir()
+    shutil.copy(PROJECT_DIR / "Pulumi.prod.yaml", folder)
+    mesh, stack = prepare(cluster), Stack(folder, "prod", kubeconfig=cluster.kubeconfig)
+    stack.read_settings()
+    # All simulated pods have one address.
+    limits = {"limits": {"http_max_conns_per_client": 10 * _SIMULATED_STEPS[-1]}}
+    stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
+    with stack.updated(_NAMESPACE):
+        consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
+        yield stack, consul, mesh
+
+
+def _disturb(stack: Stack, consul: Consul, count: int, load: str, console: Console) -> Iterator[Figure]:
+    for name, disturb in (("rolling update", _roll), ("loss of a client", _lose_client)):
+        what = f"{load}, {name}"
+        console.print(what)
+        with disturbed(consul, count) as seen:
+            disturb(stack, consul)
+            consul.wait_healthy(seconds=300)
+            time.sleep(_RETURN_SECONDS)
+        yield Figure(f"{what}: longest absence", aim="≤ 2 s", samples=[seen.absence_seconds])
+        yield Figure(f"{what}: restarted agents", aim="≤ 0", unit="", samples=[len(seen.restarted)])
+        yield Figure(f"{what}: a client's most instances", unit="", samples=[seen.most_instances])
+        yield Figure(f"{what}: a client's most memory", unit="MiB", samples=[seen.most_mib])
+        yield _spread(what, seen.last)
+
+
+def _idle_sidecars(mesh: Consul) -> Figure:
+    time.sleep(_SETTLE_SECONDS)
+    before = next_usage(mesh, "consul-register")
+    time.sleep(_IDLE_SECONDS)
+    rate = mean(used.rate_since(before[pod]) for pod, used in next_usage(mesh, "consul-register").items())
+    return Figure(f"{_REAL_PODS} pods: processor time of an idle sidecar", aim="≤ 1 ms/s", unit="ms/s", samples=[rate])
+
+
+def _sizes(consul: Consul, load: str) -> list[Figure]:
+    """Return what the client and the server use that use the most."""
+    before = next_usage(consul, "consul")
+    time.sleep(_USAGE_SECONDS)
+    after, clients = next_usage(consul, "consul"), client_names(3)
+    rates = {pod: after[pod].rate_since(before[pod]) for pod in consul.uids()}
+    servers = rates.keys() - clients
+    found = {
+        "a client's memory": ("MiB", max(after[pod].mib for pod in clients)),
+        "a client's need": ("MiB", max(_need_mib(consul, pod) for pod in clients)),
+        "a client's processor time": ("ms/s", max(rates[pod] for pod in clients)),
+        "a server's memory": ("MiB", max(after[pod].mib for pod in servers)),
+        "a server's processor time": ("ms/s", max(rates[pod] for pod in servers)),
+    }
+    return [Figure(f"{load}: {what}", unit=unit, samples=[value]) for what, (unit, value) in found.items()]
+
+
+def _need_mib(consul: Consul, pod: str) -> float:
+    curl = ("curl", "--silent", "--fail", "--header", "@-", "127.0.0.1:8500/v1/agent/metrics?format=prometheus")
+    lines = (
+        line.partition(" ") for line in consul.run(pod, *curl, stdin=f"X-Consul-Token: {consul.token}").split("\n")
+    )
+    return sum(float(value) for name, _, value in lines if name in NEED_METRICS) / 2**20
+
+
+def _spread(name: str, placed: Instances) -> Figure:
+    counts = Counter(node for _, node in placed).values()
+    what = f"{name}: instances of the fullest client afterwards"
+    return Figure(
+        what, "of the emptiest", unit="", samples=[max(counts)], other=[min(counts) if len(counts) == 3 else 1]
+    )
+
+
+def _roll(stack: Stack, _consul: Consul) -> None:
+    stack.configure(stack.settings | {"logLevel": "warn"})
+    stack.pulumi("up", "--yes", "--skip-preview", timeout=1800)
+
+
+def _lose_client(_stack: Stack, consul: Consul) -> None:
+    with consul.cordoned(consul.nodes()):
+        consul.kubectl("delete", "pod", "consul-client-0", "--force", "--grace-period=0")
+        time.sleep(_AWAY_SECONDS)
+
+
+@contextmanager
+def _simulation(
+    cluster: LocalKubernetes, stack: Stack, consul: Consul, mesh: Consul
+) -> Generator[Callable[[int], None]]:
+    """Yield a function that raises the number of simulated pods. The pod `host` has their address and their checks."""
+    data = json.loads(consul.kubectl("get", "configmap", "consul-registration", "--output=json"))["data"]
+    definitions = {f"service-{number}": _definition(number, mesh.address("host")) for number in range(_SERVICES)}
+    setup = Setup(data["clients"].split(), f"consul-client.{_NAMESPACE}.svc", data["ca.pem"], consul.token, definitions)
+    network = f"--net=/proc/{container_processes(cluster, mesh.namespace, 'host', None)[0]}/ns/net"
+    command = ["prlimit", "--nofile=16384", "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, cwd=stack.project, env={}, text=True, stdin=pipe, stdout=pipe) as process:
+
+        def grow(count: int) -> None:
+            print(count, file=process.stdin, flush=True)
+            answered, _, _ = select.select([*filter(None, [process.stdout])], [], [], _START_SECONDS)
+            if not answered or not answered[0].readline():
+                raise TimeoutError(f"The simulation has ended, or has not started {count} pods in {_START_SECONDS} s")
+
+        try:
+            print(json.dumps(asdict(setup)), file=process.stdin, flush=True)
+            yield grow
+        finally:
+            process.kill()
+
+
+def _definition(number: int, address: str) -> str:
+    """Return what the sidecar's own programs make of a pod of this service."""
+    upstreams = ",".join(f"service-{(number + step) % _SERVICES}:{9000 + step}" for step in range(1, _UPSTREAMS + 1))
+    pod = {"SERVICE": f"service-{number}", "POD_NAME": "@ID@", "POD_NAMESPACE": "mesh", "POD_IP": address}
+    pod |= {"PORT": "8080", "MESH": upstreams, "MESH_PORT": str(MESH_PORT), "STATUS_PORT": str(STATUS_PORT)}
+    named = {"role": "mesh", "id": "@ID@", "status": "passing", "stopping": "", "maintenance": ""}
+    jq = [*debian_program("jq"), *(word for name, value in named.items() for word in ("--arg", name, value))]
+    *_, annotations, definition = sidecar_command("mesh")
+    read = subprocess.check_output([*jq, "--null-input", annotations], env=pod)
+    return subprocess.check_output([*jq, "--compact-output", definition], input=read, env=pod).decode()
