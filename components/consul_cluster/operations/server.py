@@ -49,7 +49,12 @@ case $answer in *200) printf %s "${answer%200}" ;; *) echo "${answer%???}" >&2; 
 
 def agent_container(agents: Mapping[str, Any]) -> dict[str, Any]:
     """Return the container of the agents in a StatefulSet or DaemonSet, which may also have sidecars. Pure."""
-    containers: list[dict[str, Any]] = agents["spec"]["template"]["spec"]["containers"]
+    return container_of_agent(agents["spec"]["template"])
+
+
+def container_of_agent(pod: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the agent's container in a pod or a pod template. Pure."""
+    containers: list[dict[str, Any]] = pod["spec"]["containers"]
     return next(container for container in containers if container["name"] == AGENT)
 
 

@@ -8,10 +8,11 @@ from cryptography import x509
 
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
 from consul_cluster.consul_versions import unmaintained_warning
-from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DAEMON_SET
+from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
+from consul_cluster.operations.server import container_of_agent
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
 from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
@@ -145,7 +146,8 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
             version=answer and answer.version,
             certificate_expiry=answer and answer.certificate_expiry,
             disk_used_percent=answer and answer.disk_used_percent,
-            memory_need_percent=answer and need_percent(_container(answers.pods[name]), answer.memory_need_bytes),
+            memory_need_percent=answer
+            and need_percent(container_of_agent(answers.pods[name]), answer.memory_need_bytes),
         )
 
 
@@ -248,12 +250,8 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
             yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"
 
 
-def _container(pod: Mapping[str, Any]) -> Mapping[str, Any]:
-    return next(each for each in pod["spec"]["containers"] if each["name"] == AGENT)
-
-
 def _images(answers: Answers) -> Iterator[str]:
-    return (_container(pod)["image"] for pod in answers.pods.values())
+    return (container_of_agent(pod)["image"] for pod in answers.pods.values())
 
 
 def _last_success(answers: Answers, cron_job: str) -> datetime | None:
