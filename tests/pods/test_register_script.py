@@ -19,16 +19,21 @@ _, _, PROGRAM, *ARGUMENTS, DEFINITION = sidecar_command("service")
 PROGRAM = PROGRAM.replace("status=critical", "status=passing", 1)
 # Consul first runs a check at a random time within its interval: here, after the test.
 NEVER_CHECKED = DEFINITION.replace('Interval: "2s"', 'Interval: "87600h"')
+TWO_CLIENTS = "127.0.0.1\n127.0.0.2\n"
 
 
 @contextmanager
-def sidecar(agent: DevAgent, definition: str, clients: str = "127.0.0.1\n") -> Generator[subprocess.Popen[bytes]]:
+def sidecar(
+    agent: DevAgent, definition: str, clients: str = "127.0.0.1\n", program: str = PROGRAM
+) -> Generator[subprocess.Popen[bytes]]:
     """Run the script, with the files that it gets from Kubernetes and from its login."""
     files = {"clients": clients, "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
     for name, text in files.items():
         (agent.folder / name).write_text(text)
-    command = ["sh", "-c", PROGRAM, *ARGUMENTS, definition]
-    environment = agent.environment | POD | {"CLIENT_URL": agent.environment["CONSUL_HTTP_ADDR"]}
+    command = ["sh", "-c", program, *ARGUMENTS, definition]
+    # Only the file `clients` leads to the agent.
+    url = agent.environment["CONSUL_HTTP_ADDR"].replace("127.0.0.1", "client.invalid")
+    environment = agent.environment | POD | {"CLIENT_URL": url}
     with (
         (agent.folder / "log").open("w") as log,
         in_background(command, env=environment, cwd=agent.folder, stdout=log) as process,
@@ -63,22 +68,37 @@ def test_a_failed_check_without_output_makes_the_instance_critical(tmp_path: Pat
         assert status(agent) == "critical"
 
 
-def test_an_idle_sidecar_makes_few_calls_and_reacts_at_once(tmp_path: Path) -> None:
-    def looked_at() -> int:
-        return (tmp_path / "error").stat().st_mtime_ns
+def last_start_of_curl(agent: DevAgent) -> int:
+    return (agent.folder / "error").stat().st_mtime_ns
 
-    with dev_agent(tmp_path) as agent, sidecar(agent, NEVER_CHECKED, "127.0.0.1\n127.0.0.2\n") as script:
+
+def test_an_idle_sidecar_makes_few_calls_and_reacts_at_once(tmp_path: Path) -> None:
+    with dev_agent(tmp_path) as agent, sidecar(agent, NEVER_CHECKED, TWO_CLIENTS) as script:
         wait_for("registration", lambda: status(agent) == "passing")
         # Rounds of 1 and 4 s, and then one of 15 s.
         time.sleep(10)
-        before = looked_at()
+        before = last_start_of_curl(agent)
         time.sleep(5)
-        assert looked_at() == before
+        assert last_start_of_curl(agent) == before
         agent.api.put("agent/service/deregister/web-1").raise_for_status()
         wait_for("new registration", lambda: status(agent) == "passing", 5)
         time.sleep(10)
         script.send_signal(signal.SIGUSR1)
         wait_for("deregistration", lambda: "is deregistered" in (tmp_path / "log").read_text(), 5)
+
+
+def test_one_curl_keeps_a_settled_instance_until_it_becomes_unhealthy(tmp_path: Path) -> None:
+    # The sidecar has settled in its second round, which lasts 4 s.
+    program = PROGRAM.replace("settled_after=6", "settled_after=0")
+    definition = NEVER_CHECKED.replace('TTL: "1m"', 'TTL: "8s"')
+    with dev_agent(tmp_path) as agent, sidecar(agent, definition, TWO_CLIENTS, program):
+        wait_for("further rounds", lambda: (tmp_path / "further").exists() and (tmp_path / "further").read_text())
+        time.sleep(1)
+        before = last_start_of_curl(agent)
+        time.sleep(10)
+        assert (last_start_of_curl(agent), status(agent)) == (before, "passing")
+        agent.api.put("agent/service/maintenance/web-1", params={"enable": "true"}).raise_for_status()
+        wait_for("message", lambda: "in maintenance" in (tmp_path / "log").read_text(), 8)
 
 
 def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path) -> None:

@@ -22,7 +22,6 @@ IMAGE_PROGRAMS = [
     "sed",
     "seq",
     "sha256sum",
-    "shuf",
     "sleep",
     "sort",
     "stat",

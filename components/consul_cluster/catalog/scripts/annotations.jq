@@ -27,7 +27,7 @@ def ports: env.PORT // "" | plain_items | (length > 1) as $several
 # Checks run more often than most probes, so that a new pod gets calls soon.
 def interval: if $role == "mesh" then 1 else 2 end;
 
-# As many results as fit into the time in which the probe would get $threshold of them, if each takes $seconds.
+# How many checks of $seconds each fit into the time that the probe needs for $threshold results; at least $threshold.
 def scaled($threshold; $seconds): [$threshold, (($threshold - 1) * (.periodSeconds // 10) / $seconds | floor) + 1] | max;
 
 # A container's readiness probe as a check. Nothing for a command, or for another host than the pod.
@@ -44,10 +44,11 @@ def probe: . as $container | .readinessProbe // empty | (.timeoutSeconds // 1) a
     }
     | select((.host // "") == "") | .port |= port([$container]);
 
-# A container that ends is unready at once, whatever its probe tolerates.
+# The check of the connection. It finds a container that has ended, however many failures its probe tolerates.
 def connection($port): {kind: "tcp", path: "", $port};
 
-# The check that the annotation describes. It takes the rest from a probe with its path.
+# The check that the annotation describes. It takes the rest from a probe with its path. With `forProbe`, Envoy connects
+# to the probe's address.
 def written($port): " " + . | capture(" (?<kind>[^:/]*):?(?<port>[^/]*)(?<path>.*)")
     | with_entries(select(.value != "")) | (.kind // empty) |= ascii_downcase | (.port // empty) |= (ascii_downcase | port(containers))
     | . as $given | ({kind: (if .path then "http" else "tcp" end), path: "", $port} + .) as $own

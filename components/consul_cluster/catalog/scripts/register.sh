@@ -14,6 +14,11 @@ role=$1 health=$2 annotations=$3 definition=$4 envoy_files=${5-} bootstrap=${6-}
 instance=$POD_NAME-${POD_UID%%-*}
 proxy=$instance
 [ "$role" != mesh ] || proxy=$instance-sidecar-proxy
+# The sidecar looks for copies of its instance up to this round, for 2 minutes: a client whose container restarts brings its copy back.
+settled_after=6
+config_seconds=300
+# How long a change may take. A client makes one at a time, and sidecars that left a busy client would only slow down the others.
+change_seconds=45
 
 # The client in use, its node, its last status code and answer about the instance, and the node that Envoy knows.
 client='' node='' code='' looked='' envoy_node=''
@@ -57,8 +62,8 @@ fetch_config() {
         pick "$config" --join-output .data.clients | rank >new && mv new clients && printf %s "$config" >config
 }
 
-# `refresh SECONDS`: fetch the configuration in the background, if the last time was so long ago.
-refresh() { [ $(($(now) - fetched_at)) -lt "$1" ] || { fetched_at=$(now); fetch_config & }; }
+# `config_is_due SECONDS`: succeed, and note the time, if the configuration was last fetched so long ago.
+config_is_due() { [ $(($(now) - fetched_at)) -ge "$1" ] && fetched_at=$(now); }
 
 # Take the first client that has not failed, or else start over.
 next_client() {
@@ -81,8 +86,9 @@ return_to_first_client() {
 become_curl() {
     local path="$1"
     shift
-    exec curl --silent --show-error --noproxy '*' --connect-timeout 2 --max-time 15 --cacert ca.pem --header @header \
-        --connect-to "::$(bracketed "$client"):" --output answer --write-out '%{http_code}' "$@" "$CLIENT_URL/v1/$path" 2>error
+    printf '%s\n' silent show-error http1.1 'noproxy *' 'connect-timeout 2' 'max-time 15' 'cacert ca.pem' 'header @header' \
+        "connect-to \"::$(bracketed "$client"):\"" 'output answer' 'write-out %{http_code}' >options
+    exec curl --config options "$CLIENT_URL/v1/$path" "$@" 2>error
 }
 
 no_answer() { code=000; sed "s/ after .*//; s/$client/a Consul client at/; q" error >answer; }
@@ -95,16 +101,28 @@ call_client() {
     [ "$code" = 200 ]
 }
 
+# Print curl's options for further rounds, until the configuration is due, if there is nothing else to do: most of a round's cost
+# is the start of curl. They end when the instance becomes unhealthy. $1 is the path of the blocking queries.
+further_rounds() {
+    local next="next\nconfig options\nfail\nurl $CLIENT_URL/v1"
+    [ "$rounds" -gt "$settled_after" ] && [ "$verdict/$maintenance" = passing/ ] && [ "$client" = "$(head -n 1 clients)" ] || return 0
+    for _ in $(seq $(((fetched_at + config_seconds - $(now)) / 30))); do
+        ! takes_calls || printf '%b\n' "$next/agent/health/service/id/$instance"
+        printf '%b\n' "$next/agent/check/pass/$instance:sidecar" 'request PUT' "max-time $change_seconds" "$next/$1"
+    done
+}
+
 # Wait until the client loses the instance, or a signal arrives, for a time that grows with each round up to 30 s. Fail if the client
 # does not answer. One curl makes several blocking queries, because a client that hangs is noticed only when a query is overdue.
 watch_instance() {
-    local seconds each=5 connection=keep-alive known="$hash" ended
+    local seconds each=5 connection=keep-alive known="$hash" queries ended
     case $rounds in 0) seconds=1 ;; 1) seconds=4 ;; 2) seconds=15 ;; *) seconds=30 ;; esac
     # A single address may lead to another client at any time. Only a new connection shows that.
     [ "$(wc -l <clients)" -gt 1 ] || each=1 connection=close
     [ "$each" -le "$seconds" ] || each=$seconds
-    become_curl "agent/service/$instance?hash=$hash&wait=${each}s&query=[1-$((seconds / each))]" \
-        --fail --fail-early --http1.1 --header "Connection: $connection" --dump-header headers >/dev/null &
+    queries="agent/service/$instance?hash=$hash&wait=${each}s&query=[1-$((seconds / each))]"
+    { [ "$connection" = close ] || further_rounds "$queries"; } >further
+    become_curl "$queries" --fail --fail-early --header "Connection: $connection" --dump-header headers --config further >/dev/null &
     watching=$!
     [ "$ending" = "$stopping" ] || stop_watching
     wait "$watching" 2>/dev/null
@@ -113,7 +131,7 @@ watch_instance() {
     case $ended in 0 | 1[2-9]?) ;; 22) pause 0.2 ;; *) no_answer; return 1 ;; esac
     hash=$(sed -n 's/^X-Consul-Contenthash: \([0-9a-f]*\).*/\1/p' headers | tail -n 1)
     hash=${hash:-$known}
-    # With another hash, the queries have ended at once.
+    # If the hash has changed, the queries have returned at once. Pause, so that the loop does not spin.
     [ "$hash" = "${known:-none}" ] || [ "$ending" != "$stopping" ] || pause 1
 }
 
@@ -168,7 +186,8 @@ resume_from_catalog() {
 send_definition() {
     jq --arg role "$role" --arg id "$instance" --arg status "$status" --arg stopping "$stopping" --arg maintenance "$maintenance" \
         "$definition" pod.json >sent
-    call_client PUT "agent/service/register?replace-existing-checks" --data @sent && rounds=0 envoy_node='' looked='' && look
+    call_client PUT "agent/service/register?replace-existing-checks" --data @sent --max-time "$change_seconds" &&
+        rounds=0 envoy_node='' looked='' && look
 }
 
 register() {
@@ -183,12 +202,14 @@ register() {
     registered=yes
 }
 
+takes_calls() { [ -z "$stopping" ] && { [ "$role" = gateway ] || [ "$PORT" ]; }; }
+
 # The catalog gets the output of a check up to 5 minutes late, so the log has it too.
 report() {
     local state="${verdict:+$verdict:}" details="$reasons"
     [ "$verdict" != passing ] || state=passing details=''
     [ -z "$maintenance" ] || state="in maintenance:" details=$maintenance
-    [ -z "$stopping" ] && { [ "$role" = gateway ] || [ "$PORT" ]; } || state="it takes no calls" details=''
+    takes_calls || state="it takes no calls" details=''
     say "$instance is an instance of $SERVICE at $node: ${state:-not checked yet}" "$details"
 }
 
@@ -221,7 +242,7 @@ remove_copies() {
     [ "$copies" ] || without_copies=$node/$(cat answer)
     for copy in $copies; do
         for id in $(printf '%s\n' "$instance" "$proxy" | uniq); do
-            call_client PUT catalog/deregister --data "$(jq --null-input --arg Node "${copy%/*}" --arg ServiceID "$id" '$ARGS.named')" ||
+            call_client PUT catalog/deregister --data "{\"Node\": \"${copy%/*}\", \"ServiceID\": \"$id\"}" ||
                 grep -q "Unknown service" answer || return
         done
         (client=${copy#*/}; call_client PUT "agent/service/deregister/$instance") || true
@@ -242,9 +263,8 @@ stay_registered() {
     status=${verdict:-critical}
     report
     [ "$role" = service ] || write_envoy_files
-    call_client PUT "agent/check/pass/$instance:sidecar" || return
-    # For two minutes, because a client whose container restarts brings its copy back.
-    [ "$rounds" -gt 6 ] || remove_copies
+    call_client PUT "agent/check/pass/$instance:sidecar" --max-time "$change_seconds" || return
+    [ "$rounds" -gt "$settled_after" ] || remove_copies
     failures=0 failed=''
     # Not in the first seconds after a move: the first client may answer, and yet refuse the instance.
     [ "$rounds" -lt 2 ] || [ "$ending" ] || ! return_to_first_client || return 0
@@ -255,7 +275,8 @@ stay_registered() {
 recover() {
     say "Cannot register $SERVICE, trying again: $(cat answer)"
     failures=$((failures + 1))
-    refresh 10
+    # Most often, one client restarts, and all its sidecars are here at once.
+    if [ "$failures" -gt 1 ] && config_is_due 10; then fetch_config & fi
     # Log in again if the token is unknown and older than 10 s: it was revoked, or a restore removed it.
     ! grep -q "ACL not found" answer || [ $(($(now) - logged_in_at)) -lt 10 ] || : >header
     next_client
@@ -294,9 +315,9 @@ main() {
     [ ! -e clients ] || next_client
     # Until the application has ended, Envoy needs its registration to learn where its upstreams are.
     while [ -z "$ending" ] || { [ "$role/$ending" = mesh/soon ] && [ -e sent ]; }; do
-        # In the mesh, callers get 2 s more to learn of the pod that replaces this one.
+        # In the mesh, callers get more time to learn of the pod that replaces this one: _STILL_OPEN_SECONDS in envoy.py.
         [ "$ending" = "$stopping" ] || { stopping=$ending registered=''; pause 2; }
-        refresh 300
+        if [ "$registered" ] && config_is_due "$config_seconds"; then fetch_config; fi
         stay_registered || recover
     done
     [ ! -e sent ] || insist "deregister $instance" deregister
