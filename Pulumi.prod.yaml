@@ -8,7 +8,8 @@ config:
   consul-cluster:serverResources:
     requests: { cpu: 500m, memory: 1Gi, ephemeralStorage: 256Mi }
     limits: { cpu: "4", memory: 2Gi, ephemeralStorage: 4Gi }
-  # The memory is calculated for 1,000 pods in the mesh with three clients: docs/capacity.md.
+  # For 1,000 pods in the mesh. Have a client for each 100 pods, and at least three: docs/capacity.md.
+  consul-cluster:clientReplicas: 10
   consul-cluster:clientResources:
-    requests: { cpu: 100m, memory: 128Mi, ephemeralStorage: 128Mi }
-    limits: { cpu: "2", memory: 1280Mi, ephemeralStorage: 512Mi }
+    requests: { cpu: 100m, memory: 256Mi, ephemeralStorage: 128Mi }
+    limits: { cpu: "2", memory: 512Mi, ephemeralStorage: 512Mi }

@@ -14,6 +14,7 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 NAMESPACE = "consul"
 VALUE = "kept\n"
+CLIENTS = 10
 
 
 @pytest.fixture(scope="module")
@@ -53,7 +54,7 @@ def folder(cluster: LocalKubernetes, volume: dict[str, Any]) -> Path:
 
 
 def test_each_server_has_a_new_volume_on_its_own_node(prod: Stack, consul: Consul) -> None:
-    consul.wait_healthy()
+    consul.wait_healthy(clients=CLIENTS)
     claims = consul.objects("persistentvolumeclaims")
     assert {claim["metadata"]["name"] for claim in claims} == {f"data-{server}" for server in server_names(3)}
     assert [claim["status"]["phase"] for claim in claims] == ["Bound"] * 3
@@ -65,13 +66,13 @@ def test_each_server_has_a_new_volume_on_its_own_node(prod: Stack, consul: Consu
 def test_a_write_survives_a_deleted_pod_and_a_rolling_update(prod: Stack, consul: Consul) -> None:
     consul.consul("kv", "put", "before", "kept")
     consul.kubectl("delete", "pod", consul.leader())
-    consul.wait_healthy()
+    consul.wait_healthy(clients=CLIENTS)
     assert consul.consul("kv", "get", "before") == VALUE
 
     before = consul.uids()
     prod.pulumi("config", "set", "logLevel", "debug")
     prod.up()
-    consul.wait_healthy()
+    consul.wait_healthy(clients=CLIENTS)
     assert not set(before.values()) & set(consul.uids().values())
     assert consul.consul("kv", "get", "before") == VALUE
     prod.preview("--expect-no-changes")

@@ -48,9 +48,13 @@ from consul_cluster.network.services import pod_port
 from consul_cluster.settings import Resources, Settings
 
 # How long a server that should stop waits at most, if the others are no majority without it (stop.sh). Kubernetes then
-# gives it time to hand over leadership and to stop. A client leaves within 15 s (Consul's command/agent/agent.go).
+# gives it time to hand over leadership and to stop.
 STOP_SECONDS = 120
 _GRACE_SECONDS = STOP_SECONDS + 30
+
+# For the StatefulSet's clients. A busy one can need minutes to stop, and keeps its sidecars meanwhile: ShutdownAgent in
+# Consul's agent/agent.go waits for all changes in its queue. To leave, a client needs at most 15 s.
+_GRACE_SECONDS_WITHOUT_HOOK = 15
 
 # How many pods a rolling update replaces at a time, by default.
 ONE_AT_A_TIME = "1"
@@ -69,7 +73,12 @@ HAS_LEADER: ProbeArgsDict = {
 }
 
 # A client repeats an answer from its cache. So it stays ready, and gets DNS queries, without servers.
-HAD_SERVER: ProbeArgsDict = {**HAS_LEADER, "http_get": {**_HTTPS, "path": "/v1/health/service/consul?stale&cached"}}
+# The time-out is long, because a busy client answers slowly, and a rolling update deletes all unready pods at once.
+HAD_SERVER: ProbeArgsDict = {
+    "http_get": {**_HTTPS, "path": "/v1/health/service/consul?stale&cached"},
+    "period_seconds": 1,
+    "timeout_seconds": 5,
+}
 
 _PORTS: dict[str, ContainerPortArgsDict] = {
     "https": {"container_port": agent_config.HTTPS_PORT},
@@ -169,7 +178,7 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
     volumes = [*_volumes(files, role), *extra_volumes(settings), *sidecar_volumes(settings)]
     spec: PodSpecArgsDict = {
         **pod_spec(settings, role.service, containers, volumes),
-        "termination_grace_period_seconds": _GRACE_SECONDS,
+        "termination_grace_period_seconds": _GRACE_SECONDS if role.lifecycle else _GRACE_SECONDS_WITHOUT_HOOK,
     }
     if role.host_aliases:
         spec["host_aliases"] = role.host_aliases

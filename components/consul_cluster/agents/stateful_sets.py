@@ -177,7 +177,9 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             **cluster.update.environment,
             **_removed_cas(cluster),
         },
-        volumes=[{"name": "data", "empty_dir": {}}],
+        # A client syncs eight files for each registration in the mesh, one registration at a time. Clients that do not
+        # keep their identity have the disk, on which their ID outlasts a restart of the node.
+        volumes=[{"name": "data", "empty_dir": {"medium": "Memory"} if settings.stable_clients else {}}],
         min_ready_seconds=settings.client_min_ready_seconds,
         max_unavailable=settings.client_max_unavailable,
         lifecycle={} if settings.stable_clients else _BEFORE_LEAVING,

@@ -22,16 +22,21 @@ stay_joined() {
     done
 }
 
-# A new agent deletes what the catalog has for its node. Sidecars delete their instances there once another client has them, so wait
-# while the number falls. Gossip finds a client dead after 30 s.
+# Print how many services the catalog has from sidecars at this client; nothing if no server answers.
+sidecars_services() {
+    request "$CONSUL_SERVERS_URL/v1/catalog/node-services/$POD_NAME" --max-time 3 | jq '[.Services[]? | select(.Meta["pod-name"])] | length'
+}
+
+# A new agent deletes what the catalog has for its node. Sidecars delete their instances there once another client has them. Wait longer
+# for more of them, but not so long that gossip finds this client dead, after 30 s.
 wait_for_sidecars() {
-    local started fell_at count fewest=''
-    started=$(now)
-    while count=$(request "$CONSUL_SERVERS_URL/v1/catalog/node-services/$POD_NAME" --max-time 3 |
-        jq '[.Services[]? | select(.Meta["pod-name"])] | length') && [ "${count:-0}" -gt 0 ]; do
-        [ "$fewest" ] || echo "Waiting up to 15 s until the sidecars have moved $count services to other clients."
-        [ "$fewest" ] && [ "$count" -ge "$fewest" ] || fewest=$count fell_at=$(now)
-        [ $(($(now) - fell_at)) -lt 5 ] && [ $(($(now) - started)) -lt 15 ] || return
+    local count=0 found seconds deadline=''
+    while found=$(sidecars_services); count=${found:-$count}; [ "$count" -gt 0 ]; do
+        if [ -z "$deadline" ]; then
+            seconds=$((count < 11 ? count + 4 : 15)) deadline=$(($(now) + seconds))
+            echo "Waiting up to $seconds s until the sidecars have moved $count services to other clients."
+        fi
+        [ "$(now)" -lt "$deadline" ] || return
         sleep 0.5
     done
 }

@@ -142,12 +142,16 @@ def test_an_agent_whose_gossip_has_ended_is_stopped(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize(
     ("counts", "asked"),
-    [([0, 0], 1), ([3, 2, 2, 1, 0, 0], 5), ([3] * 9, 3), ([*range(20, 0, -1)], 5)],
-    ids=["none", "all move", "none moves", "too slow"],
+    [([0, 0], 1), ([3, 2, 2, 1, 0, 0], 5), ([1] * 9, 5), ([300] * 20, 15), ([3, None, 0, 0], 3)],
+    ids=["none", "all move", "one stays", "many stay", "no answer"],
 )
 def test_the_agent_waits_while_sidecars_move_its_instances(tmp_path: Path, counts: list[int], asked: int) -> None:
-    answers = (json.dumps({"Services": [{"Meta": None}, *[{"Meta": {"pod-name": "a"}}] * count]}) for count in counts)
-    (tmp_path / "services").write_text("".join(f"{answer}\n" for answer in answers))
+    def answer(count: int | None) -> str:
+        return (
+            "" if count is None else json.dumps({"Services": [{"Meta": None}, *[{"Meta": {"pod-name": "a"}}] * count]})
+        )
+
+    (tmp_path / "services").write_text("".join(f"{answer(count)}\n" for count in counts))
     output(start(tmp_path, "true"))
     assert calls(tmp_path)[-1] == AGENT
     assert len(counts) - len((tmp_path / "services").read_text().splitlines()) == asked
