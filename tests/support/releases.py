@@ -40,7 +40,7 @@ def extracted(commit: str, folder: Path, repository: Path = PROJECT_DIR) -> Path
             f"This clone lacks the commit {commit}, from which the test upgrades, and cannot fetch it from origin."
             f" Run `git fetch REPOSITORY {commit}` with a repository that has it.\n{fetched.stderr.decode()}"
         )
-    folder.mkdir()
+    folder.mkdir(parents=True)
     archive = git("archive", commit, check=True).stdout
     subprocess.run(["tar", "--extract", f"--directory={folder}"], input=archive, check=True)
     (folder / ".venv").symlink_to(PROJECT_DIR / ".venv")

@@ -19,36 +19,37 @@ from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.catalog.sidecar import sidecar_command
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from tests.support.applications import account, application, instances, workload
-from tests.support.consul import Consul, client_names, wait_for
+from tests.support.consul import Consul, wait_for
 from tests.support.image import debian_program
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import running
 from tests.support.stack import PROJECT_DIR, Stack
-from tools.bench.disturbance import Instances, disturbed
+from tools.bench.disturbance import Seen, disturbed
 from tools.bench.figures import Figure
 from tools.bench.sidecars import web_server
-from tools.bench.simulated_pods import Setup
+from tools.bench.simulated_pods import CHECK_SECONDS, Setup
 from tools.bench.usage import next_usage
 from tools.devcluster.faults import container_processes
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _NAMESPACE = "consul"
 _REAL_PODS = 100
-# Two cores do not hold 1,000: docs/benchmarks.md.
-_SIMULATED_STEPS = (0, 300)
+_SIMULATED_STEPS = (0, 300, 1000)
 _SERVICES, _UPSTREAMS = 200, 3
 
-# A sidecar looks for copies of its instance for two minutes, and reads its configuration every five.
-_SETTLE_SECONDS, _IDLE_SECONDS = 120, 300
-_USAGE_SECONDS, _AWAY_SECONDS, _RETURN_SECONDS, _START_SECONDS = 15, 45, 60, 600
+# A sidecar looks for copies of its instance for over two minutes, and reads its configuration every five.
+_SETTLE_SECONDS, _IDLE_SECONDS = 150, 300
+_USAGE_SECONDS, _AWAY_SECONDS, _QUIET_SECONDS, _START_SECONDS = 15, 45, 35, 600
 
 
 def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
     """Measure pods outside the mesh, once."""
-    load, real = f"{_REAL_PODS} pods", workload("Deployment", application("real", port="8080", check="/health"))
+    pod = application("real", port="8080")
+    pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"path": "/health", "port": 8080}, "timeoutSeconds": 2}
+    load, real = f"{_REAL_PODS} pods", workload("Deployment", pod)
     real["spec"]["replicas"] = _REAL_PODS
     with _production(folder, cluster) as (stack, consul, mesh), running(mesh, account("real"), real):
-        console.print(f"{load}: start, and stay idle for 7 minutes")
+        console.print(f"{load}: start, and stay idle for 8 minutes")
         wait_for("pods", lambda: len(instances(consul, "real")) == _REAL_PODS, _START_SECONDS)
         yield _idle_sidecars(mesh)
         yield from _sizes(consul, load)
@@ -71,7 +72,8 @@ def simulated_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console
             console.print(f"{count} in the mesh")
             grow(count)
             yield from _sizes(consul, f"{count} in the mesh")
-        yield from _disturb(stack, consul, _SIMULATED_STEPS[-1], f"{_SIMULATED_STEPS[-1]} in the mesh", console)
+            if count:
+                yield from _disturb(stack, consul, count, f"{count} in the mesh", console)
 
 
 @contextmanager
@@ -91,18 +93,31 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
 
 
 def _disturb(stack: Stack, consul: Consul, count: int, load: str, console: Console) -> Iterator[Figure]:
-    for name, disturb in (("rolling update", _roll), ("loss of a client", _lose_client)):
+    clients = consul.uids("client")
+    for name, disturb in (("loss of a client", _lose_client), ("rolling update", _roll)):
         what = f"{load}, {name}"
         console.print(what)
         with disturbed(consul, count) as seen:
             disturb(stack, consul)
-            consul.wait_healthy(seconds=300)
-            time.sleep(_RETURN_SECONDS)
+            consul.wait_healthy(clients=len(clients), seconds=300)
+            _settle(seen, count)
         yield Figure(f"{what}: longest absence", aim="≤ 2 s", samples=[seen.absence_seconds])
         yield Figure(f"{what}: restarted agents", aim="≤ 0", unit="", samples=[len(seen.restarted)])
         yield Figure(f"{what}: a client's most instances", unit="", samples=[seen.most_instances])
         yield Figure(f"{what}: a client's most memory", unit="MiB", samples=[seen.most_mib])
-        yield _spread(what, seen.last)
+        counts = Counter(node for _, node in seen.last)
+        for which, choose in (("fullest", max), ("emptiest", min)):
+            found = choose(counts[client] for client in clients)
+            yield Figure(f"{what}: instances of the {which} client afterwards", unit="", samples=[found])
+
+
+def _settle(seen: Seen, count: int) -> None:
+    """Wait until all instances are there, and none has moved for a round of the sidecars; at most 10 minutes."""
+    for _ in range(_START_SECONDS // _QUIET_SECONDS):
+        before = seen.last
+        time.sleep(_QUIET_SECONDS)
+        if seen.last == before and len(before) == count:
+            return
 
 
 def _idle_sidecars(mesh: Consul) -> Figure:
@@ -117,7 +132,7 @@ def _sizes(consul: Consul, load: str) -> list[Figure]:
     """Return what the client and the server use that use the most."""
     before = next_usage(consul, "consul")
     time.sleep(_USAGE_SECONDS)
-    after, clients = next_usage(consul, "consul"), client_names(3)
+    after, clients = next_usage(consul, "consul"), consul.uids("client").keys()
     rates = {pod: after[pod].rate_since(before[pod]) for pod in consul.uids()}
     servers = rates.keys() - clients
     found = {
@@ -138,16 +153,8 @@ def _need_mib(consul: Consul, pod: str) -> float:
     return sum(float(value) for name, _, value in lines if name in NEED_METRICS) / 2**20
 
 
-def _spread(name: str, placed: Instances) -> Figure:
-    counts = Counter(node for _, node in placed).values()
-    what = f"{name}: instances of the fullest client afterwards"
-    return Figure(
-        what, "of the emptiest", unit="", samples=[max(counts)], other=[min(counts) if len(counts) == 3 else 1]
-    )
-
-
 def _roll(stack: Stack, _consul: Consul) -> None:
-    stack.configure(stack.settings | {"logLevel": "warn"})
+    stack.configure(stack.settings | {"logLevel": "info" if stack.settings.get("logLevel") == "warn" else "warn"})
     stack.pulumi("up", "--yes", "--skip-preview", timeout=1800)
 
 
@@ -166,7 +173,9 @@ def _simulation(
     definitions = {f"service-{number}": _definition(number, mesh.address("host")) for number in range(_SERVICES)}
     setup = Setup(data["clients"].split(), f"consul-client.{_NAMESPACE}.svc", data["ca.pem"], consul.token, definitions)
     network = f"--net=/proc/{container_processes(cluster, mesh.namespace, 'host', None)[0]}/ns/net"
-    command = ["prlimit", "--nofile=16384", "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
+    # One thread stands for all pods. With the usual priority, it would get a tenth of a busy core.
+    favored = ["chrt", "--rr", "1", "prlimit", "--nofile=16384"]
+    command = [*favored, "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
     pipe = subprocess.PIPE
     with subprocess.Popen(command, cwd=stack.project, env={}, text=True, stdin=pipe, stdout=pipe) as process:
 
@@ -192,4 +201,5 @@ def _definition(number: int, address: str) -> str:
     jq = [*debian_program("jq"), *(word for name, value in named.items() for word in ("--arg", name, value))]
     *_, annotations, definition = sidecar_command("mesh")
     read = subprocess.check_output([*jq, "--null-input", annotations], env=pod)
-    return subprocess.check_output([*jq, "--compact-output", definition], input=read, env=pod).decode()
+    made = subprocess.check_output([*jq, "--compact-output", definition], input=read, env=pod).decode()
+    return made.replace('"2s"', f'"{CHECK_SECONDS}s"')

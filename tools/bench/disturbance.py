@@ -19,7 +19,7 @@ Instances = set[tuple[str, str]]
 """The IDs of healthy instances, each with its client."""
 
 # Callers in the mesh use the proxy, which has the check Instance.
-_CHECKS = 'Name == "Instance" or CheckID == "serfHealth" or (Name == "Application" and ServiceName == "real")'
+_CHECKS = 'Name == "Instance" or CheckID == "serfHealth" or Name == "Readiness probe of main"'
 _PASSING = f"health/state/passing?filter={quote(_CHECKS)}"
 
 _LOOK_SECONDS, _USAGE_SECONDS = 0.5, 5

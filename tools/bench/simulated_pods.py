@@ -19,14 +19,15 @@ import grpc
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from tools.bench.simulated_envoy import follow
 
+CHECK_SECONDS = 30
+"""The interval and time-out of checks, also of Envoy's. At the real rate, 1,000 pods' checks need two cores."""
+
 # Those of register.sh. A connection may take as long as a call, because all pods share one thread.
-_CALL_SECONDS, _QUERY_SECONDS, _ROUND_SECONDS = 15, 5, 30
+_CALL_SECONDS, _WRITE_SECONDS, _ROUND_SECONDS = 15, 45, 30
 _ROUNDS_WITH_COPIES, _ROUNDS_UNTIL_RETURN = 6, 2
 
-_STARTS_PER_SECOND = 10
-
-# A real Envoy checks its client every 2 s. At that rate, this program would take a quarter of a core.
-_ENVOY_CHECK_SECONDS = 10
+# More would saturate two cores.
+_STARTS_AT_ONCE = 10
 
 _FAILURES = (OSError, EOFError, ValueError, asyncio.LimitOverrunError)
 
@@ -54,7 +55,7 @@ class _Connection:
         """Return the answer. Raises OSError if its status is not 200."""
         head = f"{method} /v1/{path} HTTP/1.1\r\nHost: consul\r\nX-Consul-Token: {self.token}\r\n"
         self.writer.write(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
-        async with asyncio.timeout(_CALL_SECONDS):
+        async with asyncio.timeout(_WRITE_SECONDS if method == "PUT" or "wait=" in path else _CALL_SECONDS):
             headers, answer = await self.reader.readuntil(b"\r\n\r\n"), b""
             if length := headers.partition(b"Content-Length: ")[2]:
                 answer = await self.reader.readexactly(int(length.split()[0]))
@@ -124,11 +125,9 @@ class _Pod:
                     if await self._call(self.clients[0], "GET", "status/leader"):
                         return
             seconds = min(4**rounds, _ROUND_SECONDS)
-            each = min(seconds, _QUERY_SECONDS)
             self._disconnect(except_from=client)
-            for _ in range(seconds // each):
-                path = f"agent/service/{self.instance}?hash={known}&wait={each}s"
-                known = (await self._call(client, "GET", path))["ContentHash"]
+            path = f"agent/service/{self.instance}?hash={known}&wait={seconds}s"
+            known = (await self._call(client, "GET", path))["ContentHash"]
             rounds += 1
 
     async def _remove_copies(self, client: str, node: str) -> None:
@@ -144,7 +143,7 @@ class _Pod:
         while True:
             with suppress(grpc.RpcError, asyncio.InvalidStateError):
                 await follow(client, self.setup.host, self.setup.ca, self.token, self.proxy, self.configured.set)
-            await asyncio.sleep(_ENVOY_CHECK_SECONDS)
+            await asyncio.sleep(CHECK_SECONDS)
 
     async def _check(self, client: str) -> None:
         while True:
@@ -152,8 +151,8 @@ class _Pod:
                 connection = await self._connect(client)
                 with closing(connection.writer):
                     while await connection.call("GET", f"agent/service/{self.proxy}"):
-                        await asyncio.sleep(_ENVOY_CHECK_SECONDS)
-            await asyncio.sleep(_ENVOY_CHECK_SECONDS)
+                        await asyncio.sleep(CHECK_SECONDS)
+            await asyncio.sleep(CHECK_SECONDS)
 
     async def _call(self, client: str, method: str, path: str, body: str = "") -> Any:
         """Keep the connection, unlike the sidecar: the handshakes of all pods would take most of the machine."""
@@ -185,7 +184,7 @@ async def _main() -> None:
             for number in range(len(pods), int(line)):
                 pods.append(_Pod(setup, number))
                 tasks.create_task(pods[-1].run())
-                await asyncio.sleep(1 / _STARTS_PER_SECOND)
+                await pods[max(0, number + 1 - _STARTS_AT_ONCE)].configured.wait()
             for pod in pods:
                 await pod.configured.wait()
             print(len(pods), flush=True)
