@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX
+from consul_cluster.consul.agent_config import HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod_state import ENDING, pod_state
 from consul_cluster.operations.explain.facts import Facts, Json, Upstream, init_containers
@@ -45,7 +46,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
     yield Finding("login", *_login(facts))
     checked = Finding("check", *_check(facts))
     if checked.remedy and facts.upstream and facts.entries:
-        checked = Finding("check", f"the pod's own calls do not depend on it, but {checked.text}")
+        checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
         direct = upstream.instances and not upstream.proxies and upstream.name not in _upstream_ports(facts.pod)
@@ -93,8 +94,8 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
             return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
     wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else [])]
     if missing := [name for name in wanted if name not in init_containers(pod)]:
-        first = "Only new pods get it" if settings.get("registerPods") else "Set registerPods, and run pulumi up"
-        return f"the pod has no container {missing[0]}", f"{first}: {_REPLACE}"
+        first = "Only new pods get it:" if settings.get("registerPods") else "Set registerPods, run pulumi up, and"
+        return f"the pod has no container {missing[0]}", f"{first} {_REPLACE}"
     if pod_state(pod) == ENDING:
         return "the pod is stopping", "Look at the pod that replaces it"
     states = {each["name"]: each["state"] for each in pod["status"].get("initContainerStatuses", ())}
@@ -126,8 +127,8 @@ def _connect(facts: Facts) -> str:
     if "may not log in" in facts.log:
         return "Add the ServiceAccount to serviceLogins, where others may have reserved its name, and run pulumi up"
     return (
-        "Allow the pod to reach Kubernetes' API and port 8501 of the clients, if its namespace has NetworkPolicies. "
-        "If it can, run consul-cluster status"
+        f"Allow the pod to reach Kubernetes' API and port {HTTPS_PORT} of the clients, if its namespace has "
+        "NetworkPolicies. If it can, run consul-cluster status"
     )
 
 
@@ -151,7 +152,11 @@ def _check(facts: Facts) -> tuple[str, str]:
     text = f"the check {check['Name']} of {instance} is {check['Status']}: {said}"
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
         return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
-    reach = "at 127.0.0.1, where Envoy checks it" if _is_meshed(facts.pod) else "to Consul's clients"
+    reach = (
+        "at 127.0.0.1, and a probe's other port at the pod's address"
+        if _is_meshed(facts.pod)
+        else "to Consul's clients"
+    )
     return text, f"Make the application ready. If it is, check that it answers {reach}, and see docs/workloads.md"
 
 
@@ -210,7 +215,8 @@ def _endpoints(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if healthy:
         return text, ""
     if any(state.get("failed_outlier_check") for state in states):
-        return f"{text}, because calls have failed", f"Allow calls to port 20000 of {upstream.name}, and read its logs"
+        remedy = f"Allow calls to port {MESH_PORT} of {upstream.name}, and read its logs"
+        return f"{text}, because calls have failed", remedy
     if upstream.instances and not upstream.proxies:
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return text, _explain_upstream(upstream)
