@@ -16,7 +16,7 @@ proxy=$instance
 [ "$role" != mesh ] || proxy=$instance-sidecar-proxy
 # The sidecar looks for copies of its instance up to this round, for 2 minutes: a client whose container restarts brings its copy back.
 settled_after=6
-config_seconds=300
+round_seconds=30 config_seconds=300
 # How long a change may take. A client makes one at a time, and sidecars that left a busy client would only slow down the others.
 change_seconds=45
 
@@ -106,17 +106,17 @@ call_client() {
 further_rounds() {
     local next="next\nconfig options\nfail\nurl $CLIENT_URL/v1"
     [ "$rounds" -gt "$settled_after" ] && [ "$verdict/$maintenance" = passing/ ] && [ "$client" = "$(head -n 1 clients)" ] || return 0
-    for _ in $(seq $(((fetched_at + config_seconds - $(now)) / 30))); do
+    for _ in $(seq $(((fetched_at + config_seconds - $(now)) / round_seconds))); do
         ! takes_calls || printf '%b\n' "$next/agent/health/service/id/$instance"
         printf '%b\n' "$next/agent/check/pass/$instance:sidecar" 'request PUT' "max-time $change_seconds" "$next/$1"
     done
 }
 
-# Wait until the client loses the instance, or a signal arrives, for a time that grows with each round up to 30 s. Fail if the client
-# does not answer. One curl makes several blocking queries, because a client that hangs is noticed only when a query is overdue.
+# Wait until the client loses the instance, or a signal arrives, for a time that grows with each round. Fail if the client does not
+# answer. One curl makes several blocking queries, because a client that hangs is noticed only when a query is overdue.
 watch_instance() {
     local seconds each=5 connection=keep-alive known="$hash" queries ended
-    case $rounds in 0) seconds=1 ;; 1) seconds=4 ;; 2) seconds=15 ;; *) seconds=30 ;; esac
+    case $rounds in 0) seconds=1 ;; 1) seconds=4 ;; 2) seconds=15 ;; *) seconds=$round_seconds ;; esac
     # A single address may lead to another client at any time. Only a new connection shows that.
     [ "$(wc -l <clients)" -gt 1 ] || each=1 connection=close
     [ "$each" -le "$seconds" ] || each=$seconds
