@@ -2,6 +2,7 @@
 
 import json
 import re
+import socket
 import ssl
 import subprocess
 from collections.abc import Generator
@@ -46,6 +47,26 @@ def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
     for name in ("client.yaml", "xds.yaml", "ca.yaml"):
         (folder / name).write_text("resources: []")
     return [envoy(), *proxy["command"][1:]]
+
+
+def publish(file: Path, kind: str, resource: dict[str, object]) -> None:
+    file.write_text(json.dumps({"resources": [{"@type": f"type.googleapis.com/envoy.{kind}", **resource}]}))
+
+
+@contextmanager
+def running(command: list[str | Path], folder: Path) -> Generator[None]:
+    with subprocess.Popen(command, cwd=folder) as process:
+        try:
+            yield
+        finally:
+            process.kill()
+
+
+def shown(folder: Path, page: str, start: str) -> str:
+    """Return the rest of the lines of a page of Envoy's admin interface that start with this pattern."""
+    ask = ["curl", "--silent", "--unix-socket", "admin.sock", f"http://envoy/{page}"]
+    said = subprocess.run(ask, cwd=folder, capture_output=True, text=True, check=False).stdout
+    return " ".join(re.findall(f"^{start}(.*)", said, re.MULTILINE))
 
 
 def probed(**probe: object) -> str:
@@ -113,18 +134,33 @@ def grpc_application(healthy: Event, _folder: Path) -> Generator[int]:
 )
 def test_envoy_follows_the_health_of_the_application(tmp_path: Path, check: str, application) -> None:
     def flags() -> str:
-        ask = ["curl", "--silent", "--unix-socket", "admin.sock", "http://envoy/clusters"]
-        said = subprocess.run(ask, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
-        return "".join(re.findall("^application-0::.*::health_flags::(.*)", said, re.MULTILINE))
+        return shown(tmp_path, "clusters", "application-0::.*::health_flags::")
 
     healthy = Event()
     with application(healthy, tmp_path) as port:
         command = prepared(tmp_path, {"POD_IP": "127.0.0.1", "STATUS_PORT": "0", "PORT": str(port), "CHECK": check})
-        with subprocess.Popen(command, cwd=tmp_path) as running:
-            try:
-                healthy.set()
-                wait_for("healthy application", lambda: flags() == "healthy")
-                healthy.clear()
-                wait_for("failed check", lambda: flags() == "/failed_active_hc")
-            finally:
-                running.kill()
+        with running(command, tmp_path):
+            healthy.set()
+            wait_for("healthy application", lambda: flags() == "healthy")
+            healthy.clear()
+            wait_for("failed check", lambda: flags() == "/failed_active_hc")
+
+
+def test_a_check_of_a_client_that_is_gone_fails_before_one_of_a_busy_client(tmp_path: Path) -> None:
+    """A client is gone if it answers no packet, like a socket whose queue is full. A busy one accepts connections."""
+
+    def failures() -> str:
+        return shown(tmp_path, "stats", "cluster.client.health_check.failure: ")
+
+    with socket.create_server(("127.0.0.1", 0), backlog=0) as gone, socket.create_server(("127.0.0.1", 0)) as busy:
+        addresses = [{"address": "127.0.0.1", "port_value": each.getsockname()[1]} for each in (gone, busy)]
+        hosts = [{"endpoint": {"address": {"socket_address": address}}} for address in addresses]
+        clients = {"cluster_name": "client", "endpoints": [{"lb_endpoints": hosts}]}
+        secret = {"name": "ca", "validation_context": {"trusted_ca": {"inline_string": ca("consul").pem}}}
+        command = prepared(tmp_path, {"POD_IP": "127.0.0.1", "STATUS_PORT": "0"})
+        publish(tmp_path / "client.yaml", "config.endpoint.v3.ClusterLoadAssignment", clients)
+        publish(tmp_path / "ca.yaml", "extensions.transport_sockets.tls.v3.Secret", secret)
+        with socket.create_connection(gone.getsockname()), running(command, tmp_path):
+            wait_for("failed check", lambda: failures() > "0")
+            assert "active_hc_timeout" not in shown(tmp_path, "clusters", "client::.*::health_flags::")
+            assert failures() == "1"
