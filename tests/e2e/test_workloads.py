@@ -80,7 +80,7 @@ def test_an_unready_pod_gets_no_calls(stack: Stack, mesh: Consul, consul: Consul
         mesh.run("b", "touch", UNREADY)
         mesh.kubectl("wait", "--for=condition=Ready=false", "pod/b")
         wait_for("critical instance", lambda: healthy(consul) == ["a"], 10)
-        assert re.search("FAIL  check .* 503", explained(stack, "mesh/b", check=False))
+        assert re.search("FAIL  check .* at consul-client-.* 503", explained(stack, "mesh/b", check=False))
         if meshed == "true":
             assert answers(mesh, "api") == {"a"}
             assert "1 of the 2 instances of api" in explained(stack, "mesh/caller", "api")
@@ -218,6 +218,7 @@ def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, con
         assert failed("mesh/command").endswith("gets calls, but Kubernetes says: Running, not ready")
         assert failed("mesh/caller") == "FAIL check the pod has no port, and takes no calls"
         assert failed("mesh/caller", "other").startswith("FAIL upstream other is not in the annotation")
+        assert "Check the name: other has no healthy instance" in explained(stack, "mesh/caller", "other", check=False)
         assert failed("mesh/caller", "closed") == "FAIL intention no intention allows caller to call closed"
         assert failed("mesh/caller", "slow").startswith("FAIL endpoints 0 of the 0 instances of slow")
     assert "There is no pod mesh/api" in explained(stack, "mesh/api", check=False)

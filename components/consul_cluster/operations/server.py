@@ -162,4 +162,7 @@ def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server
         with suppress(OperationError):
             return server, server.run(CA_CERTIFICATES)
     server = Server(cluster.naming, last, context=context)
-    return server, server.run(CA_CERTIFICATES)
+    try:
+        return server, server.run(CA_CERTIFICATES)
+    except OperationError as error:
+        raise OperationError(f"No server answers in {in_words(context)}: see consul-cluster status. {error}") from None

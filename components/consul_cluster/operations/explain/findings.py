@@ -149,7 +149,7 @@ def _check(facts: Facts) -> tuple[str, str]:
     if check["CheckID"].endswith(":closed"):
         return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
     said = " ".join(check["Output"].split())[:200] or "not checked yet"
-    text = f"the check {check['Name']} of {instance} is {check['Status']}: {said}"
+    text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}: {said}"
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
         return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
     reach = (
@@ -175,7 +175,8 @@ def _outside_mesh(upstream: Upstream) -> tuple[str, str]:
 
 
 def _add_upstream(upstream: Upstream) -> str:
-    return f"Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
+    doubt = "" if upstream.instances else f"Check the name: {upstream.name} has no healthy instance. "
+    return f"{doubt}Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
 
 
 def _explain_upstream(upstream: Upstream) -> str:
@@ -219,7 +220,7 @@ def _endpoints(facts: Facts, upstream: Upstream) -> tuple[str, str]:
         return f"{text}, because calls have failed", remedy
     if upstream.instances and not upstream.proxies:
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
-    return text, _explain_upstream(upstream)
+    return text, f"Run this command for a pod of {upstream.name}" if states else _explain_upstream(upstream)
 
 
 def _leads_to(cluster: str, upstream: Upstream) -> bool:
