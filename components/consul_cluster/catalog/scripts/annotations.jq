@@ -18,7 +18,7 @@ def containers: env.CONTAINERS // "" | if . == "" then [] else fromjson end;
 def port($containers): tostring as $given
     | if $given | test("^[0-9]+$") then $given | tonumber
       else first($containers[].ports[]? | select(.name == $given).containerPort)
-          // error("no container has a port with the name \($given | tojson)") end;
+          // error("no port has the name \($given | tojson) in the containers \([$containers[].name] | tojson)") end;
 
 def ports: env.PORT // "" | plain_items | (length > 1) as $several
     | map(if contains("=") then pair("=") else {key: (if $several then . else null end), value: .} end
@@ -56,6 +56,11 @@ def written($port): " " + . | capture(" (?<kind>[^:/]*):?(?<port>[^/]*)(?<path>.
         else .kind == $own.kind and .port == $own.port end) | select(.port == ($given.port // .port))]
     | if . == [] then [$own] else min_by(.port != $own.port) + $given | [., connection(.port) + {forProbe: true}] end;
 
+def encoded($pattern): split("") | map(if test($pattern) then @uri else . end) | join("");
+
+# A path as the kubelet sends it (formatURL in Kubernetes' pkg/probe/http/request.go). With a stray %, no character is special.
+def escaped: if test("^[^?#]*%(?![0-9a-fA-F]{2})") then encoded("[%?#]") else split("#")[0] // "" end | encoded("[^!-~]|[\"<>\\\\^`{|}]");
+
 ports as $ports
 | {
     $ports,
@@ -63,5 +68,6 @@ ports as $ports
     meta: (env.META // "" | items | map(pair("=")) | from_entries),
     upstreams: (env.MESH // "" | plain_items | map(select(contains(":")) | pair(":") | {name: .key, port: (.value | port([]))})),
     checks: (env.CHECK // "" | trimmed
-        | if $ports == [] then [] elif . == "" then [connection($ports[0].number), (containers[] | probe)] else written($ports[0].number) end)
+        | if $ports == [] then [] elif . == "" then [connection($ports[0].number), (containers[] | probe)] else written($ports[0].number) end
+        | map(if .kind | startswith("http") then .path |= escaped else . end))
 }

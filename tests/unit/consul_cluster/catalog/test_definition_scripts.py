@@ -1,8 +1,10 @@
 """The programs that turn a pod's annotations into a service definition."""
 
 import json
+import re
 import subprocess
 from typing import Any
+from urllib.parse import unquote
 
 import pytest
 from hypothesis import given
@@ -92,6 +94,25 @@ def test_without_a_check_each_probe_counts() -> None:
     assert targets(found) == ["tcp 10.0.0.1:80", "https://10.0.0.1:81/up", "10.0.0.1:82/a.B", "tcp 10.0.0.1:83"]
     assert (found[1]["Header"], found[1]["Timeout"]) == ({"Host": ["shop.test"], "A": ["1", "2"]}, "5s")
     assert len({each["CheckID"] for each in found}) == 4
+
+
+@pytest.mark.parametrize(
+    ("path", "sent"),
+    [
+        ("/a b/ü{1}", "/a%20b/%C3%BC%7B1%7D"),
+        ("/a%20b?c=100%&d=/#e", "/a%20b?c=100%&d=/"),
+        ("/100%/a b?c", "/100%25/a%20b%3Fc"),
+    ],
+)
+def test_a_path_is_sent_as_the_kubelet_sends_it(path: str, sent: str) -> None:
+    assert checks(container(httpGet={"port": 80, "path": path}))[1]["HTTP"] == f"http://10.0.0.1:80{sent}"
+
+
+@given(st.text(st.characters(codec="utf-8", exclude_characters="%?#")))
+def test_the_application_gets_the_path_of_the_probe(name: str) -> None:
+    url = checks(container(httpGet={"port": 80, "path": f"/{name}"}))[1]["HTTP"]
+    assert re.fullmatch("[!-~]+", url)
+    assert unquote(url) == f"http://10.0.0.1:80/{name}"
 
 
 @pytest.mark.parametrize("probe", [{"exec": {"command": ["true"]}}, {"httpGet": {"port": 80, "host": "db"}}])
