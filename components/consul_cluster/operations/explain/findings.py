@@ -121,7 +121,7 @@ def _last_line(facts: Facts) -> str:
 
 def _connect(facts: Facts) -> str:
     if "jq: error" in facts.log or "needs the annotation" in facts.log:
-        return "Correct the pod's annotations: docs/applications.md"
+        return "Correct the pod's annotations, or the port of its probe: docs/applications.md"
     if facts.pod["spec"].get("hostNetwork"):
         return "Remove hostNetwork: such a pod cannot reach the clients"
     if "may not log in" in facts.log:
@@ -140,7 +140,7 @@ def _check(facts: Facts) -> tuple[str, str]:
     if not failing:
         if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
             return f"{instance} is a healthy instance of {facts.service} at {node}", ""
-        remedy = f"Unless the pod is new, set {PREFIX}check to what shows that it is ready: docs/workloads.md"
+        remedy = f"If the probe is a command, or is redirected, set {PREFIX}check to a path that shows readiness"
         return f"{instance} is healthy, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
@@ -148,8 +148,9 @@ def _check(facts: Facts) -> tuple[str, str]:
         return f"{instance} is in maintenance at {node}: {check['Notes']}", remedy
     if check["CheckID"].endswith(":closed"):
         return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
-    said = " ".join(check["Output"].split())[:200] or "not checked yet"
-    text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}: {said}"
+    # The catalog gets an output late if the status stays the same.
+    said = " ".join(check["Output"].split())[:200] or _last_line(facts)
+    text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {said}"
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
         return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
     reach = (
@@ -157,7 +158,8 @@ def _check(facts: Facts) -> tuple[str, str]:
         if _is_meshed(facts.pod)
         else "to Consul's clients"
     )
-    return text, f"Make the application ready. If it is, check that it answers {reach}, and see docs/workloads.md"
+    ready = f"Make the application ready (the pod: {pod_state(facts.pod)})"
+    return text, f"{ready}. If it is, check that it answers {reach}, and see docs/workloads.md"
 
 
 def _failing(entry: Json) -> list[Json]:
@@ -174,19 +176,29 @@ def _outside_mesh(upstream: Upstream) -> tuple[str, str]:
     return f"{upstream.name} is outside the mesh. Healthy instances: {upstream.instances}", ""
 
 
+def _doubt(upstream: Upstream) -> str:
+    return "" if upstream.instances else f"Check the name: {upstream.name} has no healthy instance. "
+
+
 def _add_upstream(upstream: Upstream) -> str:
-    doubt = "" if upstream.instances else f"Check the name: {upstream.name} has no healthy instance. "
-    return f"{doubt}Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
+    return f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
 
 
 def _explain_upstream(upstream: Upstream) -> str:
     return f"Check the name, and run this command for a pod of {upstream.name}"
 
 
+def _is_plain(upstream: Upstream) -> bool:
+    """Return whether the calls go to the service of this name, not to a peer or another service."""
+    return all(target["Service"] == upstream.name and not target.get("Peer") for target in upstream.targets)
+
+
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     ports = _upstream_ports(facts.pod)
     if upstream.name not in ports:
         return f"{upstream.name} is not in the annotation {MESH}", _add_upstream(upstream)
+    if upstream.instances and not upstream.proxies and _is_plain(upstream):
+        return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return f"the application must call {upstream.name} at 127.0.0.1:{ports[upstream.name]}", ""
 
 
@@ -195,7 +207,7 @@ def _intention(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     for service, intention in upstream.intentions.items():
         if intention is None:
             remedy = f"Add {facts.service} to the list {service} of the setting intentions, and run pulumi up"
-            return f"no intention allows {facts.service} to call {service}", remedy
+            return f"no intention allows {facts.service} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":
             return f"{named} denies the call", "Change this intention: docs/intentions.md"
@@ -218,8 +230,6 @@ def _endpoints(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if any(state.get("failed_outlier_check") for state in states):
         remedy = f"Allow calls to port {MESH_PORT} of {upstream.name}, and read its logs"
         return f"{text}, because calls have failed", remedy
-    if upstream.instances and not upstream.proxies:
-        return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return text, f"Run this command for a pod of {upstream.name}" if states else _explain_upstream(upstream)
 
 
