@@ -1,16 +1,18 @@
-# Startup probe of a server: succeed when this server is a voter, and gets the Raft log from the leader. Otherwise a rolling
-# update could stop the next server while the leader still calls the old pod of this one.
+# Startup probe of a server: succeed when this server is a voter, gets the Raft log from the leader, and has applied it. Otherwise
+# a rolling update could stop the next server while the leader still calls the old pod of this one, or make this one the leader while
+# it has an old catalog, and can answer no write.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
 #   VOTER_FILE  is created on success, for start_server.sh
 set -u
 . library.sh
 
-# Raft does not store the commit index, and heartbeats do not contain it: heartbeat in hashicorp/raft's replication.go.
+# Raft does not store the commit index, and heartbeats do not contain it: heartbeat in hashicorp/raft's replication.go. fsm_pending counts
+# the batches of entries that wait to be applied; a busy server may always have one.
 # While a rolling update enables ACLs, the agent knows no token yet; the leader then still answers anybody.
 gets_log() {
     local agent
     if agent=$(call agent/self); then
-        holds "$agent" '.Stats.raft.commit_index | tonumber > 0'
+        holds "$agent" '.Stats.raft | (.commit_index | tonumber > 0) and (.fsm_pending | tonumber <= 1)'
     else
         with_token '' call operator/raft/configuration >/dev/null
     fi

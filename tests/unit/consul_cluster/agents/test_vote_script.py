@@ -11,12 +11,14 @@ from tests.support.autopilot import fake_curl
 from tests.support.image import run_in_image
 
 
-def has_started(folder: Path, *, committed: int = 7, voter: bool = True, refuses: str = "false") -> bool:
+def has_started(
+    folder: Path, *, committed: int = 7, pending: int = 1, voter: bool = True, refuses: str = "false"
+) -> bool:
     """Run the probe. Consul refuses a call if the shell code `refuses` succeeds."""
     for name in ("node-id", "token"):
         (folder / name).write_text("b")
     answers = {
-        "*/agent/self": {"Stats": {"raft": {"commit_index": str(committed)}}},
+        "*/agent/self": {"Stats": {"raft": {"commit_index": str(committed), "fsm_pending": str(pending)}}},
         "*/raft/configuration": {"Servers": [{"Node": "consul-1", "ID": "b", "Voter": voter}]},
     }
     fake_curl(folder, {url: f"echo '{json.dumps(body)}'" for url, body in answers.items()}, f"! {refuses} || exit 22")
@@ -27,9 +29,10 @@ def has_started(folder: Path, *, committed: int = 7, voter: bool = True, refuses
     return code == 0
 
 
-def test_a_server_has_started_when_it_votes_and_gets_the_log(tmp_path: Path) -> None:
+def test_a_server_has_started_when_it_votes_and_has_applied_the_log(tmp_path: Path) -> None:
     assert not has_started(tmp_path, voter=False)
     assert not has_started(tmp_path, committed=0)
+    assert not has_started(tmp_path, pending=2)
     assert has_started(tmp_path)
 
 
