@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Mapping
-from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import IO, Any, Self
 
@@ -156,13 +155,11 @@ def in_words(context: str | None) -> str:
 
 def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
     """Return the first server that runs, and its CA certificates. Raises OperationError if none does."""
-    *others, last = cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1)))
-    for pod in others:
+    failure = ""
+    for pod in cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
         server = Server(cluster.naming, pod, context=context)
-        with suppress(OperationError):
+        try:
             return server, server.run(CA_CERTIFICATES)
-    server = Server(cluster.naming, last, context=context)
-    try:
-        return server, server.run(CA_CERTIFICATES)
-    except OperationError as error:
-        raise OperationError(f"No server answers in {in_words(context)}: see consul-cluster status. {error}") from None
+        except OperationError as error:
+            failure = str(error)
+    raise OperationError(f"No server answers in {in_words(context)}: see consul-cluster status. {failure}")
