@@ -166,6 +166,7 @@ def test_the_manuals_entries_reach_one_member_of_a_stateful_set(stack: Stack, me
         wait_for("both members", lambda: healthy_proxies(consul, "db") == ["db-0", "db-1"])
         wait_for("answers of the first member alone", lambda: answers(mesh, "db-0") == {"db-0"})
         assert "caller => db allows the call" in explained(stack, "mesh/caller", "db-0")
+        assert "What to do: Add db-0:PORT" in explained(stack, "mesh/db-1", "db-0", check=False)
 
 
 def test_what_the_manual_says_about_the_protocol_http(mesh: Consul, consul: Consul) -> None:

@@ -49,7 +49,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
-        direct = upstream.instances and not upstream.proxies and upstream.name not in _upstream_ports(facts.pod)
+        direct = _is_outside_mesh(upstream) and upstream.name not in _upstream_ports(facts.pod)
         if _is_meshed(facts.pod) and not direct:
             yield Finding("upstream", *_declared(facts, upstream))
             yield Finding("intention", *_intention(facts, upstream))
@@ -188,16 +188,15 @@ def _explain_upstream(upstream: Upstream) -> str:
     return f"Check the name, and run this command for a pod of {upstream.name}"
 
 
-def _is_plain(upstream: Upstream) -> bool:
-    """Return whether the calls go to the service of this name, not to a peer or another service."""
-    return all(target["Service"] == upstream.name and not target.get("Peer") for target in upstream.targets)
+def _is_outside_mesh(upstream: Upstream) -> bool:
+    return upstream.instances > 0 and not upstream.proxies
 
 
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     ports = _upstream_ports(facts.pod)
     if upstream.name not in ports:
         return f"{upstream.name} is not in the annotation {MESH}", _add_upstream(upstream)
-    if upstream.instances and not upstream.proxies and _is_plain(upstream):
+    if _is_outside_mesh(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return f"the application must call {upstream.name} at 127.0.0.1:{ports[upstream.name]}", ""
 
