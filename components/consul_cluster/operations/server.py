@@ -155,11 +155,11 @@ def in_words(context: str | None) -> str:
 
 def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
     """Return the first server that runs, and its CA certificates. Raises OperationError if none does."""
-    failure = ""
+    failure = None
     for pod in cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
         server = Server(cluster.naming, pod, context=context)
         try:
             return server, server.run(CA_CERTIFICATES)
         except OperationError as error:
-            failure = str(error)
-    raise OperationError(f"No server answers in {in_words(context)}: see consul-cluster status. {failure}")
+            failure = error
+    raise OperationError(f"No server answers in {in_words(context)}: run consul-cluster status. {failure}") from failure

@@ -22,8 +22,8 @@ class Upstream:
     """A service that the pod calls.
 
     `targets` are where Consul sends its calls, after routers, splitters and resolvers. `intentions` has for each of
-    their services the intention that applies to the pod, or None. `instances` and `proxies` count the healthy
-    ones of the targets. `envoy_clusters` is what the pod's Envoy knows; None if it does not answer.
+    their services the intention that applies to the pod, or None. `instances` and `proxies` count the healthy ones.
+    `envoy_clusters` is what the pod's Envoy knows; None if it does not answer.
     """
 
     name: str
@@ -99,13 +99,8 @@ def _upstream(server: Server, source: str, name: str, clusters: Sequence[Json] |
     targets = [*server.call(f"discovery-chain/{name}?stale")["Chain"]["Targets"].values()]
     services = sorted({target["Service"] for target in targets if not target.get("Peer")})
     intentions = {service: _intention(server, source, service) for service in services}
-    instances, proxies = (_healthy(server, kind, targets) for kind in ("service", "connect"))
+    instances, proxies = (len(server.call(f"health/{kind}/{name}?stale&passing")) for kind in ("service", "connect"))
     return Upstream(name, targets, intentions, instances, proxies, clusters)
-
-
-def _healthy(server: Server, kind: str, targets: Sequence[Json]) -> int:
-    queries = {f"{target['Service']}?stale&passing&peer={target.get('Peer', '')}" for target in targets}
-    return sum(len(server.call(f"health/{kind}/{query}")) for query in queries)
 
 
 def _intention(server: Server, source: str, destination: str) -> Json | None:

@@ -141,7 +141,7 @@ def _check(facts: Facts) -> tuple[str, str]:
         if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
             return f"{instance} is a healthy instance of {facts.service} at {node}", ""
         remedy = f"If the probe is a command, or is redirected, set {PREFIX}check to a path that shows readiness"
-        return f"{instance} is healthy, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
+        return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
         remedy = "End the maintenance: docs/workloads.md, Take a pod out"
@@ -154,12 +154,12 @@ def _check(facts: Facts) -> tuple[str, str]:
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
         return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
     reach = (
-        "at 127.0.0.1, and a probe's other port at the pod's address"
+        "listens at 127.0.0.1, and for a probe with a port of its own at the pod's address"
         if _is_meshed(facts.pod)
-        else "to Consul's clients"
+        else "accepts connections from Consul's clients"
     )
     ready = f"Make the application ready (the pod: {pod_state(facts.pod)})"
-    return text, f"{ready}. If it is, check that it answers {reach}, and see docs/workloads.md"
+    return text, f"{ready}. If it is ready, check that it {reach}: docs/workloads.md"
 
 
 def _failing(entry: Json) -> list[Json]:
@@ -177,7 +177,8 @@ def _outside_mesh(upstream: Upstream) -> tuple[str, str]:
 
 
 def _doubt(upstream: Upstream) -> str:
-    return "" if upstream.instances else f"Check the name: {upstream.name} has no healthy instance. "
+    unknown = not upstream.instances and _is_plain(upstream)
+    return f"Check the name: {upstream.name} has no healthy instance. " if unknown else ""
 
 
 def _add_upstream(upstream: Upstream) -> str:
@@ -192,11 +193,16 @@ def _is_outside_mesh(upstream: Upstream) -> bool:
     return upstream.instances > 0 and not upstream.proxies
 
 
+def _is_plain(upstream: Upstream) -> bool:
+    """Return whether the calls go to the service of this name, not to a peer or another service."""
+    return all(target["Service"] == upstream.name and not target.get("Peer") for target in upstream.targets)
+
+
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     ports = _upstream_ports(facts.pod)
     if upstream.name not in ports:
         return f"{upstream.name} is not in the annotation {MESH}", _add_upstream(upstream)
-    if _is_outside_mesh(upstream):
+    if _is_outside_mesh(upstream) and _is_plain(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return f"the application must call {upstream.name} at 127.0.0.1:{ports[upstream.name]}", ""
 

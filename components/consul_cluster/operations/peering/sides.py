@@ -95,7 +95,7 @@ def side(here: Place, other: Place, peer: str) -> Side:
             ) from None
         raise OperationError(
             f"No server of stack {here.stack} answers in {in_words(here.context)}. If that is its Kubernetes, run "
-            f"consul-cluster status {here.stack}; otherwise name both in --contexts. {error}"
+            f"consul-cluster status {here.stack}; otherwise name both in --contexts. {error.__cause__ or error}"
         ) from None
 
 

@@ -1,0 +1,57 @@
+"""What `explain` advises in states that a test on a cluster does not reach."""
+
+from dataclasses import replace
+from typing import Any
+
+import pytest
+
+from consul_cluster.identity import ENVOY
+from consul_cluster.operations.explain.facts import Facts, Upstream
+from consul_cluster.operations.explain.findings import findings
+
+SETTINGS = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "aclEnabled": True}
+POD = {
+    "metadata": {"name": "web-0", "namespace": "shop", "annotations": {"consul-cluster/mesh": "db:5432"}},
+    "spec": {"serviceAccountName": "web", "initContainers": [{"name": "sidecar"}, {"name": ENVOY}]},
+    "status": {
+        "phase": "Running",
+        "initContainerStatuses": [{"name": "sidecar", "state": {"running": {}}, "ready": True}],
+        "containerStatuses": [{"name": "web", "state": {"running": {}}, "ready": True}],
+    },
+}
+ENTRY = {"Node": {"Node": "consul-client-1"}, "Service": {"ID": "web-0-5c1f03aa"}, "Checks": []}
+HEALTHY = Facts(SETTINGS, POD, "sidecar", "", "web", ["web"], [ENTRY], None)
+ALLOWED = {"db": {"SourceName": "web", "DestinationName": "db", "Action": "allow"}}
+
+
+def remedy(**changes: Any) -> str:
+    return findings(replace(HEALTHY, **changes))[-1].remedy
+
+
+@pytest.mark.parametrize(
+    ("target", "advice"),
+    [
+        ({"Service": "cart"}, "Check the name: cart has no healthy instance. Add cart:PORT"),
+        ({"Service": "basket"}, "Add cart:PORT"),
+        ({"Service": "cart", "Peer": "west"}, "Add cart:PORT"),
+    ],
+)
+def test_a_name_without_instances_is_no_typo_if_it_leads_elsewhere(target: dict[str, str], advice: str) -> None:
+    assert remedy(upstream=Upstream("cart", [target], {}, 0, 0, [])).startswith(advice)
+
+
+def test_endpoints_that_envoy_has_ejected_point_to_the_network() -> None:
+    ejected = {"health_status": {"eds_health_status": "HEALTHY", "failed_outlier_check": True}}
+    clusters = [{"name": "db.default", "host_statuses": [ejected]}]
+    upstream = Upstream("db", [{"Service": "db", "Name": "db.default"}], ALLOWED, 1, 1, clusters)
+    assert remedy(upstream=upstream).startswith("Allow calls to port")
+
+
+def test_a_definition_that_cannot_be_made_points_to_the_annotations() -> None:
+    assert remedy(entries=[], log="jq: error: no port is named http").startswith("Correct the pod's annotations")
+
+
+def test_an_unready_pod_that_gets_calls_has_what_maintenance_needs() -> None:
+    unready = {"containerStatuses": [{"name": "web", "state": {"running": {}}, "ready": False}]}
+    last = findings(replace(HEALTHY, pod=POD | {"status": POD["status"] | unready}))[-1]
+    assert last.text.startswith("web-0-5c1f03aa is healthy at consul-client-1, and gets calls")
