@@ -58,8 +58,11 @@ def written($port): " " + . | capture(" (?<kind>[^:/]*):?(?<port>[^/]*)(?<path>.
 
 def encoded($pattern): split("") | map(if test($pattern) then @uri else . end) | join("");
 
-# A path as the kubelet sends it (formatURL in Kubernetes' pkg/probe/http/request.go). With a stray %, no character is special.
-def escaped: if test("^[^?#]*%(?![0-9a-fA-F]{2})") then encoded("[%?#]") else split("#")[0] // "" end | encoded("[^!-~]|[\"<>\\\\^`{|}]");
+# A path as the kubelet sends it (formatURL in Kubernetes' pkg/probe/http/request.go).
+# If a % starts no escape, the kubelet cannot parse the path, and escapes %, ? and # too.
+def escaped:
+  if test("(^[^?#]*|#.*)%(?![0-9a-fA-F]{2})") then encoded("[%?#]") else split("#")[0] // "" end
+  | encoded("[^!-~]|[\"<>\\\\^`{|}]");
 
 ports as $ports
 | {

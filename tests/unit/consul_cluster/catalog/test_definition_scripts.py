@@ -101,6 +101,7 @@ def test_without_a_check_each_probe_counts() -> None:
     [
         ("/a b/ü{1}", "/a%20b/%C3%BC%7B1%7D"),
         ("/a%20b?c=100%&d=/#e", "/a%20b?c=100%&d=/"),
+        ("/a#b%", "/a%23b%25"),
         ("/100%/a b?c", "/100%25/a%20b%3Fc"),
     ],
 )
