@@ -162,5 +162,7 @@ def test_a_check_of_a_client_that_is_gone_fails_before_one_of_a_busy_client(tmp_
         publish(tmp_path / "ca.yaml", "extensions.transport_sockets.tls.v3.Secret", secret)
         with socket.create_connection(gone.getsockname()), running(command, tmp_path):
             wait_for("failed check", lambda: failures() > "0")
-            assert "active_hc_timeout" not in shown(tmp_path, "clusters", "client::.*::health_flags::")
+            flags = shown(tmp_path, "clusters", "client::.*::health_flags::")
+            assert "/failed_active_hc" in flags
+            assert "active_hc_timeout" not in flags
             assert failures() == "1"

@@ -1,6 +1,6 @@
-# Startup probe of a server: succeed when this server is a voter, gets the Raft log from the leader, and has applied it. Otherwise
-# a rolling update could stop the next server while the leader still calls the old pod of this one, or make this one the leader while
-# it has an old catalog, and can answer no write.
+# Startup probe of a server: succeed when this server is a voter, gets the Raft log from the leader, and has applied what it got.
+# Otherwise a rolling update could stop the next server while the leader still calls this server's old pod. Or this server
+# could become the leader with an old catalog, and answer no write.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
 #   VOTER_FILE  is created on success, for start_server.sh
 set -u

@@ -79,8 +79,8 @@ static_resources:
       type: EDS
       eds_cluster_config: { eds_config: { path_config_source: { path: "@PWD@/client.yaml" } } }
       connect_timeout: 2s
-      # TCP_USER_TIMEOUT, in milliseconds: the check of a client that is gone must fail before its new agent answers. Else Envoy could
-      # wait there until the sidecar returns, get a partial configuration, and drop calls.
+      # TCP_USER_TIMEOUT, in milliseconds: a check or stream fails if the client acknowledges no packet. Without it, Envoy takes a
+      # stopped client for healthy for 10 s, connects to its new agent, gets a partial configuration, and drops calls.
       upstream_bind_config: { socket_options: [{ level: 6, name: 18, int_value: 2000 }] }
       # A client keeps the xDS stream open after it has lost the proxy's registration. This check closes the stream.
       health_checks:
