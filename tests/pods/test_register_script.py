@@ -10,10 +10,12 @@ from pathlib import Path
 import httpx
 
 from consul_cluster.catalog.sidecar import sidecar_command
+from consul_cluster.mesh.envoy import envoy_command
 from tests.support.consul import wait_for
 from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 
 POD = {"POD_NAME": "web", "POD_NAMESPACE": "shop", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
+ENVOY = {"MESH_PORT": "2", "STATUS_PORT": "3", "GRPC_PORT": "4", "CLIENT_HOST": "client.invalid"}
 # The instance starts healthy, although nothing listens at its port.
 _, _, PROGRAM, *ARGUMENTS, DEFINITION = sidecar_command("service")
 PROGRAM = PROGRAM.replace("status=critical", "status=passing", 1)
@@ -24,16 +26,16 @@ TWO_CLIENTS = "127.0.0.1\n127.0.0.2\n"
 
 @contextmanager
 def sidecar(
-    agent: DevAgent, definition: str, clients: str = "127.0.0.1\n", program: str = PROGRAM
+    agent: DevAgent, definition: str, clients: str = "127.0.0.1\n", program: str = PROGRAM, role: str = "service"
 ) -> Generator[subprocess.Popen[bytes]]:
     """Run the script, with the files that it gets from Kubernetes and from its login."""
     files = {"clients": clients, "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
     for name, text in files.items():
         (agent.folder / name).write_text(text)
-    command = ["sh", "-c", program, *ARGUMENTS, definition]
+    command = ["sh", "-c", program, *([*ARGUMENTS, definition] if role == "service" else envoy_command(role)[3:])]
     # Only the file `clients` leads to the agent.
     url = agent.environment["CONSUL_HTTP_ADDR"].replace("127.0.0.1", "client.invalid")
-    environment = agent.environment | POD | {"CLIENT_URL": url}
+    environment = agent.environment | POD | ENVOY | {"CLIENT_URL": url}
     with (
         (agent.folder / "log").open("w") as log,
         in_background(command, env=environment, cwd=agent.folder, stdout=log) as process,
@@ -115,3 +117,15 @@ def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path)
             assert status(agent) == "maintenance"
             maintain(enable="false")
             assert status(agent) == "passing"
+
+
+def test_a_pod_of_the_mesh_closes_in_time_on_a_busy_node(tmp_path: Path) -> None:
+    """Its application ends 7 s after the signal. On a busy node, each start of jq takes seconds."""
+    program = 'jq() { [ ! -e busy ] || sleep 4; command jq "$@"; }\n' + PROGRAM
+    with dev_agent(tmp_path) as agent, sidecar(agent, DEFINITION, TWO_CLIENTS, program, "mesh") as script:
+        wait_for("Envoy's bootstrap", (tmp_path / "envoy.yaml").exists)
+        # The third round has begun, which lasts 15 s.
+        time.sleep(10)
+        (tmp_path / "busy").touch()
+        script.send_signal(signal.SIGUSR1)
+        wait_for("closed proxy", lambda: "web-1-sidecar-proxy:closed" in agent.api.get("agent/checks").json(), 7)

@@ -26,8 +26,8 @@ client='' node='' code='' looked='' envoy_node=''
 failed='' watching='' hash=''
 # What the client has: the instance, with a status and a reason for maintenance, and whether the pod is `stopping`.
 registered='' status=critical maintenance='' stopping=''
-# `soon` after the preStop hook, `now` after the application's end.
-ending=''
+# `soon` after the preStop hook, `now` after the application's end. The process until whose end a stopping pod takes calls.
+ending='' still_open=''
 # What the checks say: health.jq.
 found_at='' verdict='' reasons=''
 # The last answer of the catalog for which there was nothing to remove.
@@ -186,6 +186,8 @@ resume_from_catalog() {
 send_definition() {
     jq --arg role "$role" --arg id "$instance" --arg status "$status" --arg stopping "$stopping" --arg maintenance "$maintenance" \
         "$definition" pod.json >sent
+    # On a busy node, jq takes seconds. They are a part of this wait, or the application could end before its instance closes.
+    [ -z "$still_open" ] || { wait "$still_open"; still_open=''; }
     call_client PUT "agent/service/register?replace-existing-checks" --data @sent --max-time "$change_seconds" &&
         rounds=0 envoy_node='' looked='' && look
 }
@@ -195,7 +197,7 @@ register() {
     [ -s pod.json ] || jq --null-input --arg role "$role" "$annotations" >pod.json 2>answer || return
     [ -s header ] || log_in || return
     [ ! -s service ] || read -r SERVICE <service
-    resume_from_catalog
+    [ "$stopping" ] || resume_from_catalog
     send_definition || return
     # After a crash, a client reports each check as critical until it has run it. Only a new registration can set the status.
     [ "$status/$verdict" != passing/ ] || { call_client PUT "agent/service/deregister/$instance" && send_definition; } || return
@@ -316,7 +318,7 @@ main() {
     # Until the application has ended, Envoy needs its registration to learn where its upstreams are.
     while [ -z "$ending" ] || { [ "$role/$ending" = mesh/soon ] && [ -e sent ]; }; do
         # In the mesh, callers get more time to learn of the pod that replaces this one: _STILL_OPEN_SECONDS in envoy.py.
-        [ "$ending" = "$stopping" ] || { stopping=$ending registered=''; pause 2; }
+        [ "$ending" = "$stopping" ] || { stopping=$ending registered=''; sleep 2 & still_open=$!; }
         if [ "$registered" ] && config_is_due "$config_seconds"; then fetch_config; fi
         stay_registered || recover
     done
