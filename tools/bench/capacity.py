@@ -33,7 +33,7 @@ from tools.devcluster.faults import container_processes
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _NAMESPACE = "consul"
-_REAL_PODS = 100
+_REAL_PODS, _PODS_AT_ONCE = 100, 10
 _SIMULATED_STEPS = (0, 300, 1000)
 _SERVICES, _UPSTREAMS = 200, 3
 
@@ -47,10 +47,13 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
     pod = application("real", port="8080")
     pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"path": "/health", "port": 8080}, "timeoutSeconds": 2}
     load, real = f"{_REAL_PODS} pods", workload("Deployment", pod)
-    real["spec"]["replicas"] = _REAL_PODS
     with _production(folder, cluster) as (stack, consul, mesh), running(mesh, account("real"), real):
-        console.print(f"{load}: start, and stay idle for 8 minutes")
-        wait_for("pods", lambda: len(instances(consul, "real")) == _REAL_PODS, _START_SECONDS)
+        # If all start at once, the kubelets on two cores answer no call for minutes.
+        for count in range(_PODS_AT_ONCE, _REAL_PODS + 1, _PODS_AT_ONCE):
+            console.print(f"{load}: start {count}")
+            mesh.kubectl("scale", "deployment", "real", f"--replicas={count}")
+            wait_for("pods", lambda count=count: len(instances(consul, "real")) == count, _START_SECONDS)
+        console.print(f"{load}: stay idle for 8 minutes")
         yield _idle_sidecars(mesh)
         yield from _sizes(consul, load)
         yield from _disturb(stack, consul, _REAL_PODS, load, console)
