@@ -17,22 +17,22 @@ from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 POD = {"POD_NAME": "web", "POD_NAMESPACE": "shop", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
 ENVOY = {"MESH_PORT": "2", "STATUS_PORT": "3", "GRPC_PORT": "4", "CLIENT_HOST": "client.invalid"}
 # The instance starts healthy, although nothing listens at its port.
-_, _, PROGRAM, *ARGUMENTS, DEFINITION = sidecar_command("service")
+_, _, PROGRAM, *ARGUMENTS = sidecar_command("service")
 PROGRAM = PROGRAM.replace("status=critical", "status=passing", 1)
 # Consul first runs a check at a random time within its interval: here, after the test.
-NEVER_CHECKED = DEFINITION.replace('Interval: "2s"', 'Interval: "87600h"')
+NEVER_CHECKED = [each.replace('Interval: "2s"', 'Interval: "87600h"') for each in ARGUMENTS]
 TWO_CLIENTS = "127.0.0.1\n127.0.0.2\n"
 
 
 @contextmanager
 def sidecar(
-    agent: DevAgent, definition: str, clients: str = "127.0.0.1\n", program: str = PROGRAM, role: str = "service"
+    agent: DevAgent, arguments: list[str], clients: str = "127.0.0.1\n", program: str = PROGRAM
 ) -> Generator[subprocess.Popen[bytes]]:
     """Run the script, with the files that it gets from Kubernetes and from its login."""
     files = {"clients": clients, "header": f"X-Consul-Token: {TOKEN}\n", "ca.pem": ""}
     for name, text in files.items():
         (agent.folder / name).write_text(text)
-    command = ["sh", "-c", program, *([*ARGUMENTS, definition] if role == "service" else envoy_command(role)[3:])]
+    command = ["sh", "-c", program, *arguments]
     # Only the file `clients` leads to the agent.
     url = agent.environment["CONSUL_HTTP_ADDR"].replace("127.0.0.1", "client.invalid")
     environment = agent.environment | POD | ENVOY | {"CLIENT_URL": url}
@@ -64,7 +64,7 @@ def test_a_healthy_instance_does_not_wait_for_its_check_after_the_client_has_cra
 def test_a_failed_check_without_output_makes_the_instance_critical(tmp_path: Path) -> None:
     with (
         dev_agent(tmp_path, data_dir=str(tmp_path / "data"), discard_check_output=True) as agent,
-        sidecar(agent, DEFINITION),
+        sidecar(agent, ARGUMENTS),
     ):
         wait_for("sidecar that accepts the failure", lambda: "not checked yet" in (tmp_path / "log").read_text(), 30)
         assert status(agent) == "critical"
@@ -92,8 +92,8 @@ def test_an_idle_sidecar_makes_few_calls_and_reacts_at_once(tmp_path: Path) -> N
 def test_one_curl_keeps_a_settled_instance_until_it_becomes_unhealthy(tmp_path: Path) -> None:
     # The sidecar has settled in its second round, which lasts 4 s.
     program = PROGRAM.replace("settled_after=6", "settled_after=0")
-    definition = NEVER_CHECKED.replace('TTL: "1m"', 'TTL: "8s"')
-    with dev_agent(tmp_path) as agent, sidecar(agent, definition, TWO_CLIENTS, program):
+    arguments = [each.replace('TTL: "1m"', 'TTL: "8s"') for each in NEVER_CHECKED]
+    with dev_agent(tmp_path) as agent, sidecar(agent, arguments, TWO_CLIENTS, program):
         wait_for("further rounds", lambda: (tmp_path / "further").exists() and (tmp_path / "further").read_text())
         time.sleep(1)
         before = last_start_of_curl(agent)
@@ -122,7 +122,7 @@ def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path)
 def test_a_pod_of_the_mesh_closes_in_time_on_a_busy_node(tmp_path: Path) -> None:
     """Its application ends 7 s after the signal. On a busy node, each start of jq takes seconds."""
     program = 'jq() { [ ! -e busy ] || sleep 4; command jq "$@"; }\n' + PROGRAM
-    with dev_agent(tmp_path) as agent, sidecar(agent, DEFINITION, TWO_CLIENTS, program, "mesh") as script:
+    with dev_agent(tmp_path) as agent, sidecar(agent, envoy_command("mesh")[3:], TWO_CLIENTS, program) as script:
         wait_for("Envoy's bootstrap", (tmp_path / "envoy.yaml").exists)
         # The third round has begun, which lasts 15 s.
         time.sleep(10)
