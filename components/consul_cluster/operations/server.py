@@ -132,7 +132,7 @@ def server_of(stack: str, cluster: RecordedCluster, context: str | None = None) 
         raise OperationError(
             f"Stack {stack} has not finished creating the Consul cluster {cluster}: run pulumi up --stack {stack}"
         )
-    server, trusted = _first_answer(cluster, context)
+    server, trusted = _first_answer(stack, cluster, context)
     check_context(stack, cluster, trusted, context)
     return server
 
@@ -153,7 +153,7 @@ def in_words(context: str | None) -> str:
     return f"the context {context}" if context else "kubectl's current context"
 
 
-def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
+def _first_answer(stack: str, cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
     """Return the first server that runs, and its CA certificates. Raises OperationError if none does."""
     failure = None
     for pod in cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
@@ -162,4 +162,6 @@ def _first_answer(cluster: RecordedCluster, context: str | None) -> tuple[Server
             return server, server.run(CA_CERTIFICATES)
         except OperationError as error:
             failure = error
-    raise OperationError(f"No server answers in {in_words(context)}: run consul-cluster status. {failure}") from failure
+    raise OperationError(
+        f"No server of stack {stack} answers in {in_words(context)}: run consul-cluster status {stack}. {failure}"
+    )

@@ -93,10 +93,7 @@ def side(here: Place, other: Place, peer: str) -> Side:
                 f"Stack {here.stack} is in {in_words(other.context)}, not in {in_words(here.context)}: correct "
                 "--contexts, which has the order of the stacks"
             ) from None
-        raise OperationError(
-            f"No server of stack {here.stack} answers in {in_words(here.context)}. If that is its Kubernetes, run "
-            f"consul-cluster status {here.stack}; otherwise name both in --contexts. {error.__cause__ or error}"
-        ) from None
+        raise OperationError(f"{error}\nIf the stack is in another context, name both in --contexts") from None
 
 
 def _runs_in(place: Place, context: str | None) -> bool:

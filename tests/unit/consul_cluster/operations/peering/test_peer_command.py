@@ -179,7 +179,7 @@ def test_a_stack_is_not_taken_for_a_peer_with_its_namespace_in_another_kubernete
         ({"west": FAR}, ["east", "west", "--names", ",us"], "pass it in --names, in the order of the stacks"),
         ({"us": near("b")}, ["east", "west"], "No server of stack west answers"),
         ({"west": FAR}, ["east", "east"], "are the same cluster"),
-        ({"west": FAR}, ["east", "west"], "No server of stack east answers in kubectl's current context"),
+        ({"west": FAR}, ["east", "west"], "no such pod If the stack is in another context, name both in"),
         ({"west": FAR}, ["east", "west", "--contexts", "two, one"], "is in the context one, not in the context two"),
         ({"west": FAR}, ["east", "west", "--contexts", ",one"], "is in the context one, not in kubectl's current"),
     ],
