@@ -29,7 +29,7 @@ from tools.bench.figures import Figure
 from tools.bench.sidecars import web_server
 from tools.bench.simulated_pods import CHECK_SECONDS, Setup
 from tools.bench.usage import next_usage
-from tools.devcluster.faults import container_processes
+from tools.devcluster.faults import container_processes, pods_preferred, prefer_enforcers
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _NAMESPACE = "consul"
@@ -90,7 +90,8 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
     # All simulated pods have one address.
     limits = {"limits": {"http_max_conns_per_client": 10 * _SIMULATED_STEPS[-1]}}
     stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
-    with stack.updated(_NAMESPACE):
+    prefer_enforcers(cluster)
+    with stack.updated(_NAMESPACE), pods_preferred(cluster):
         consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
         yield stack, consul, mesh
 

@@ -22,7 +22,7 @@ Instances = set[tuple[str, str]]
 _CHECKS = 'Name == "Instance" or CheckID == "serfHealth" or Name == "Readiness probe of main"'
 _PASSING = f"health/state/passing?filter={quote(_CHECKS)}"
 
-_LOOK_SECONDS, _USAGE_SECONDS = 0.5, 5
+_LOOK_SECONDS, _USAGE_SECONDS = 0.5, 15
 
 
 @dataclass

@@ -17,6 +17,7 @@ from tools.devcluster.state import Record
 
 Manifest = dict[str, Any]
 
+ENFORCER = "kube-network-policies"
 INGRESS_NAMESPACE = "ingress"
 INGRESS_CLASS = "devcluster"
 STORAGE_CLASS = "standard"
@@ -95,7 +96,7 @@ def network_policies(network: Network) -> list[Manifest]:
     pod on the node changes. The kernel then drops all packets in the queue (`nf_unregister_net_hook` in
     net/netfilter/core.c), and a program repeats a lost DNS query only after 5 s.
     """
-    name, namespace = "kube-network-policies", "kube-system"
+    name, namespace = ENFORCER, "kube-system"
     rules = [
         {"apiGroups": [""], "resources": ["pods", "namespaces"], "verbs": ["list", "watch"]},
         {"apiGroups": ["networking.k8s.io"], "resources": ["networkpolicies"], "verbs": ["list", "watch"]},

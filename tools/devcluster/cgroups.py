@@ -116,6 +116,11 @@ class Cgroup:
         elif trees.unified:
             (trees.unified / self.path / "cpu.weight").write_text(str(100 * weight))
 
+    def take(self, process: int) -> None:
+        """Move a process into the cgroup."""
+        for folder in self.folders:
+            (folder / "cgroup.procs").write_text(str(process))
+
     def joining(self, command: list[str]) -> list[str]:
         """Return a command that first joins the cgroup, then runs `command`."""
         files = [str(folder / "cgroup.procs") for folder in self.folders]

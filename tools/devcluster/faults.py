@@ -7,7 +7,7 @@ import signal
 from collections.abc import Generator
 from contextlib import contextmanager
 
-from tools.devcluster import network
+from tools.devcluster import addons, network
 from tools.devcluster.cgroups import Cgroup, send
 from tools.devcluster.errors import DevclusterError
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -133,6 +133,21 @@ def pods_preferred(cluster: LocalKubernetes) -> Generator[None]:
     finally:
         for group in groups:
             group.prefer(1)
+
+
+def prefer_enforcers(cluster: LocalKubernetes) -> None:
+    """Give each node's NetworkPolicy enforcer a cgroup beside the pods, until its container restarts.
+
+    Among many busy pods, its request gives it too little processor time, and the kernel drops new connections. A higher
+    request would leave no room for those pods.
+    """
+    selector = f"--selector=app.kubernetes.io/name={addons.ENFORCER}"
+    for pod in cluster.kubectl.get("pods", "--namespace=kube-system", selector)["items"]:
+        group = _machine(cluster, pod["spec"]["nodeName"]).cgroup / "enforcer"
+        if not group.exists:
+            group.create()
+            group.prefer(_PODS_WEIGHT)
+            group.take(container_processes(cluster, "kube-system", pod["metadata"]["name"], None)[0])
 
 
 def _run_on_disk(cluster: LocalKubernetes, node: str, script: str, *arguments: str) -> None:
