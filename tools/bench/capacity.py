@@ -47,7 +47,11 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
     pod = application("real", port="8080")
     pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"path": "/health", "port": 8080}, "timeoutSeconds": 2}
     load, real = f"{_REAL_PODS} pods", workload("Deployment", pod)
-    with _production(folder, cluster) as (stack, consul, mesh), running(mesh, account("real"), real):
+    with (
+        _production(folder, cluster) as (stack, consul, mesh),
+        pods_preferred(cluster),
+        running(mesh, account("real"), real),
+    ):
         # If all start at once, the kubelets on two cores answer no call for minutes.
         for count in range(_PODS_AT_ONCE, _REAL_PODS + 1, _PODS_AT_ONCE):
             console.print(f"{load}: start {count}")
@@ -74,6 +78,7 @@ def simulated_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console
         for count in _SIMULATED_STEPS:
             console.print(f"{count} in the mesh")
             grow(count)
+            time.sleep(_SETTLE_SECONDS if count else 0)
             yield from _sizes(consul, f"{count} in the mesh")
             if count:
                 yield from _disturb(stack, consul, count, f"{count} in the mesh", console)
@@ -91,7 +96,7 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
     limits = {"limits": {"http_max_conns_per_client": 10 * _SIMULATED_STEPS[-1]}}
     stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
     prefer_enforcers(cluster)
-    with stack.updated(_NAMESPACE), pods_preferred(cluster):
+    with stack.updated(_NAMESPACE):
         consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
         yield stack, consul, mesh
 
