@@ -52,6 +52,7 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
         pods_preferred(cluster),
         running(mesh, account("real"), real),
     ):
+        prefer_enforcers(cluster)
         # If all start at once, the kubelets on two cores answer no call for minutes.
         for count in range(_PODS_AT_ONCE, _REAL_PODS + 1, _PODS_AT_ONCE):
             console.print(f"{load}: start {count}")
@@ -95,7 +96,6 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
     # All simulated pods have one address.
     limits = {"limits": {"http_max_conns_per_client": 10 * _SIMULATED_STEPS[-1]}}
     stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
-    prefer_enforcers(cluster)
     with stack.updated(_NAMESPACE):
         consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
         yield stack, consul, mesh
@@ -118,6 +118,9 @@ def _disturb(stack: Stack, consul: Consul, count: int, load: str, console: Conso
         for which, choose in (("fullest", max), ("emptiest", min)):
             found = choose(counts[client] for client in clients)
             yield Figure(f"{what}: instances of the {which} client afterwards", unit="", samples=[found])
+        if (healthy := len(dict(seen.last))) < count:
+            console.print(f"{what}: only {healthy} instances have come back, so no further fault follows")
+            return
 
 
 def _settle(seen: Seen, count: int) -> None:
