@@ -144,10 +144,9 @@ def prefer_enforcers(cluster: LocalKubernetes) -> None:
     selector = f"--selector=app.kubernetes.io/name={addons.ENFORCER}"
     for pod in cluster.kubectl.get("pods", "--namespace=kube-system", selector)["items"]:
         group = _machine(cluster, pod["spec"]["nodeName"]).cgroup / "enforcer"
-        if not group.exists:
-            group.create()
-            group.prefer(_PODS_WEIGHT)
-            group.take(container_processes(cluster, "kube-system", pod["metadata"]["name"], None)[0])
+        group.create()
+        group.prefer(_PODS_WEIGHT)
+        group.take(container_processes(cluster, "kube-system", pod["metadata"]["name"], None)[0])
 
 
 def _run_on_disk(cluster: LocalKubernetes, node: str, script: str, *arguments: str) -> None:
