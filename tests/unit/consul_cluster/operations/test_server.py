@@ -70,7 +70,8 @@ def test_a_server_that_does_not_run_is_left_out(arguments: Path, monkeypatch: py
     away = {"east-0"}
     assert server_of("blue", cluster).pod == "east-1"
     away |= {"east-1", "east-2"}
-    with pytest.raises(OperationError, match=r"No server of stack blue answers .* status blue\. east-2 is away"):
+    message = r"No server of stack blue answers in kubectl's current context: .* status blue\. east-2 is away"
+    with pytest.raises(OperationError, match=message):
         server_of("blue", cluster)
 
 
