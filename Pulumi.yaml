@@ -97,6 +97,9 @@ config:
   certificateRenewalHours:
     description: 'How many hours before a certificate expires an update renews it (default: 30 days)'
     default: 720
+  serverDnsNames:
+    description: Further names in the servers' certificate, such as those that external-dns publishes
+    default: []
   caKeys:
     description: The generations of the CA's key. The first one signs certificates; agents trust the CA of each
     default:

@@ -181,7 +181,8 @@ class Naming:
         # With verify_server_hostname, agents accept a server only if its certificate has the first name.
         own = [f"server.{settings.datacenter}.{settings.domain}", "localhost"]
         services = [self.host(service) for service in (self.ui_service, *self.server_pods(MOST_SERVERS))]
-        return own + _names(settings, self.host(self.name), *services)
+        names = own + _names(settings, self.host(self.name), *services)
+        return [*names, *(name for name in settings.server_dns_names if name not in names)]
 
     def client_dns_names(self, settings: Settings) -> list[str]:
         """Return the DNS names in the certificate of the clients' API."""

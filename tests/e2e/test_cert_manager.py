@@ -88,6 +88,20 @@ def test_cert_manager_issues_and_renews_without_an_update_or_a_restart(issued: S
     issued.preview("--expect-no-changes")
 
 
+def test_cert_manager_adds_further_names_without_a_restart(issued: Stack) -> None:
+    def have_the_name() -> bool:
+        servers = (each for at, each in served(consul).items() if "client" not in at)
+        names = (each.extensions.get_extension_for_class(x509.SubjectAlternativeName).value for each in servers)
+        return all(x509.DNSName("consul.example.com") in each for each in names)
+
+    consul = consul_of(issued)
+    agents = consul.uids()
+    issued.configure(issued.settings | {"serverDnsNames": ["consul.example.com"]})
+    issued.up()
+    wait_for("the name in the servers' certificate", have_the_name)
+    assert consul.uids() == agents
+
+
 def test_an_issuer_of_another_ca_is_refused_until_it_is_corrected(
     cluster: LocalKubernetes, issued: Stack, own: OwnCa
 ) -> None:

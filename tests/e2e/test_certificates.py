@@ -34,6 +34,22 @@ def test_a_renewal_restarts_no_agent(stack: Stack, consul: Consul, check_gap) ->
     check_gap(load.longest_gap(), allowed_gap(0.5))
 
 
+def test_further_names_verify_without_a_restart(
+    stack: Stack, settings: dict[str, Any], consul: Consul, insider: str
+) -> None:
+    def called(name: str) -> str:
+        target = ("--connect-to", f"::consul-ui.{consul.namespace}.svc:", f"https://{name}:8501/v1/status/leader")
+        return consul.run(insider, "curl", "--no-progress-meter", "--cacert", "/tls/ca.pem", *target, check=False)
+
+    agents, restarts = consul.uids(), consul.restarts()
+    stack.configure(settings | {"serverDnsNames": ["consul.example.com", "*.servers.example.com"]})
+    stack.up()
+    assert called("consul.example.com").endswith(':8300"')
+    assert called("east.servers.example.com").endswith(':8300"')
+    assert "no alternative certificate subject name" in called("other.example.com")
+    assert (consul.uids(), consul.restarts()) == (agents, restarts)
+
+
 @pytest.mark.parametrize(
     ("ca", "changed"),
     [(False, {}), (True, {"logLevel": "warn"})],

@@ -41,6 +41,7 @@ HELM_VALUES = {
     "global.recursors": "recursors",
     "global.tls": "caCertificates",
     "global.tls.caKey": "caPrivateKeys",
+    "global.tls.serverAdditionalDNSSANs": "serverDnsNames",
     **{f"server.{value}": setting for value, setting in _OF_PODS.items()},
     "server.bootstrapExpect": "serverReplicas",
     "server.exposeService": "serverAddresses",

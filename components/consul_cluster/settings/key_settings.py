@@ -4,12 +4,14 @@ import re
 from collections.abc import Iterator
 from typing import Annotated
 
-from pydantic import BeforeValidator, Field
+from pydantic import AfterValidator, BeforeValidator, Field
 
 from consul_cluster.settings.generations import generations
+from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME_MAX_CHARACTERS, SUBDOMAIN
+from consul_cluster.settings.problems import Refusal
 from consul_cluster.settings.setting import Change, Setting, guarded, key_generations, token_generations
 from consul_cluster.settings.topic import Conflict, Topic
-from consul_cluster.settings.value_types import Generation, Generations, Hours, ObjectName, only
+from consul_cluster.settings.value_types import Generation, Generations, Host, Hours, ObjectName, distinct, only
 from consul_cluster.settings.written_forms import as_pem
 
 
@@ -22,6 +24,18 @@ def _have_no_private_key(texts: dict[str, str]) -> bool:
     return not any("PRIVATE KEY" in text for text in texts.values())
 
 
+def _as_certified_name(text: str) -> str:
+    """Return a DNS name as a certificate has it: without the dot at the end, which a zone file has."""
+    name = text.removesuffix(".")
+    # The last label of a host name is not a number (RFC 1123, section 2.1).
+    if re.fullmatch(r"([^.]*\.)*[0-9]+", name):
+        raise Refusal("it is an IP address, not a DNS name")
+    if len(name) > OBJECT_NAME_MAX_CHARACTERS or not re.fullmatch(rf"(\*\.)?{SUBDOMAIN}", name):
+        raise Refusal(allowed="one DNS name without a scheme or a port, such as consul.example.com or *.example.com")
+    return name
+
+
+CertifiedNames = Annotated[tuple[Annotated[Host, AfterValidator(_as_certified_name)], ...], distinct()]
 SingleGeneration = Annotated[tuple[Generation, ...], Field(min_length=1, max_length=1)]
 TextByGeneration = Annotated[dict[str, Annotated[str, BeforeValidator(as_pem)]], only(_are_generations)]
 Certificates = Annotated[TextByGeneration, only(_have_no_private_key)]
@@ -55,6 +69,14 @@ class KeySettings(Topic):
             change=Change("in place; applies from the next update on"),
         ),
     ] = 720
+    server_dns_names: Annotated[
+        CertifiedNames,
+        Setting(
+            purpose="Further names in the servers' certificate, such as those that external-dns publishes",
+            allowed="a list of different DNS names, such as [consul.example.com]. A name may begin with *.",
+            change=Change("in place, restarts no pod: a new certificate, which the servers reload"),
+        ),
+    ] = ()
     ca_keys: Annotated[
         Generations,
         key_generations(

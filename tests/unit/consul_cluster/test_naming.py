@@ -23,3 +23,9 @@ def test_certificates_have_the_names_of_services_with_and_without_the_cluster_do
     naming = Naming("consul", "shop")
     assert {"consul-client.shop.svc", "consul-client.shop.svc.k8s.example"} <= {*naming.client_dns_names(settings)}
     assert {"consul-ui.shop.svc", "consul-ui.shop.svc.k8s.example"} <= {*naming.server_dns_names(settings)}
+
+
+def test_further_names_follow_those_of_the_servers_and_stand_once() -> None:
+    naming, settings = Naming("consul", "shop"), development(server_dns_names=["localhost", " Consul.Example.com. "])
+    assert naming.server_dns_names(settings) == [*naming.server_dns_names(development()), "consul.example.com"]
+    assert naming.client_dns_names(settings) == naming.client_dns_names(development())

@@ -155,6 +155,10 @@ def test_the_first_generation_says_who_signs(values: dict[str, Any], issuer: str
         pytest.param({}, "certificateValidityHours", "90000", id="a certificate that outlives its CA"),
         pytest.param({}, "certificateRenewalHours", "8759", id="a renewal at every run"),
         pytest.param({}, "certificateRenewalHours", "0", id="no renewal"),
+        pytest.param({}, "serverDnsNames", '["https://consul.example.com"]', id="a URL as a name"),
+        pytest.param({}, "serverDnsNames", '["10.0.0.1"]', id="an address as a name"),
+        pytest.param({}, "serverDnsNames", '["consul.*.com"]', id="a wildcard inside of a name"),
+        pytest.param({}, "serverDnsNames", '["a.example.com", "a.example.com"]', id="a name twice"),
     ],
 )
 def test_an_invalid_setting_is_one_error(others: dict[str, str], key: str, value: str) -> None:
