@@ -12,7 +12,7 @@ from tests.support.stack import Stack
 from tests.support.writes import WRITE_TIMEOUT_SECONDS, writes
 
 # The last release must know each of these settings. The fixture `upgrade` adds newer ones.
-EVERYTHING = with_mesh(E2E_DEVELOPMENT | REGISTERING, db=["web", "batch"], web=["edge"]) | {
+EVERYTHING = with_mesh(E2E_DEVELOPMENT | REGISTERING, db=["web", "batch", "report"], web=["edge"]) | {
     "serverReplicas": 3,
     "accessTokens": {"vault": {"keys": {"vault/": "write"}}},
     "clusterDns": "coredns",

@@ -16,6 +16,7 @@ from consul_cluster.catalog.annotation_rules import (
     Validation,
     is_in,
     joins_mesh,
+    named_upstreams,
     variables,
 )
 from consul_cluster.catalog.containers import as_json, running_containers
@@ -33,7 +34,10 @@ _WORKLOADS = [
     _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
 ]
 
-_JOINS_MESH = joins_mesh("object.metadata.?annotations.orValue({})")
+_ANNOTATIONS = "object.metadata.?annotations.orValue({})"
+_JOINS_MESH = joins_mesh(_ANNOTATIONS)
+
+_FIRST_UNPRIVILEGED_PORT = "net.ipv4.ip_unprivileged_port_start"
 
 
 def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
@@ -43,7 +47,9 @@ def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], 
     return _mutating_spec(namespaces, wanted, sidecar, "size(object.spec.?initContainers.orValue([]))")
 
 
-def mesh_spec(namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str]) -> dict[str, Any]:
+def mesh_spec(
+    namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str
+) -> dict[str, Any]:
     """Return the spec of the policy that adds the mesh's sidecars before a pod's init containers, which may use them.
 
     A pod gets the `annotations` unless it has one of them.
@@ -51,14 +57,33 @@ def mesh_spec(namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str
     labelled = f"{_create('metadata', 'labels', '{}')} + {_set('labels', sidecar.labels)}"
     own = f"{json.dumps([*annotations])}.exists(key, key in object.metadata.annotations)"
     annotated = [f"{own} ? [] : {_set('annotations', annotations)}"] if annotations else []
-    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated)
+    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated, *_usual_names(cluster_domain))
+
+
+def _usual_names(cluster_domain: str) -> list[str]:
+    """Return the expressions for the patches that lead the names of upstreams to Envoy, also at ports below 1024.
+
+    Each upstream has a loopback address of its own, by its position, as in scripts/annotations.jq.
+    """
+    named = named_upstreams(_ANNOTATIONS, cluster_domain)
+    namespace = "(size(item) > 2 ? item[1] : request.namespace)"
+    qualified = f"['', '.svc', '.svc.{cluster_domain}'].map(rest, item[0] + '.' + {namespace} + rest)"
+    names = f"({namespace} == request.namespace ? [item[0]] : []) + {qualified}"
+    alias = _add("'/spec/hostAliases/-'", f"{{'ip': dyn('127.0.1.' + string(index + 1)), 'hostnames': dyn({names})}}")
+    low = f"{named}.exists(item, int(item[size(item) - 1]) < 1024)"
+    own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{_FIRST_UNPRIVILEGED_PORT}')"
+    sysctl = _add("'/spec/securityContext/sysctls/-'", _literal({"name": _FIRST_UNPRIVILEGED_PORT, "value": "0"}))
+    return [
+        f"{named} == [] ? [] : {_create('spec', 'hostAliases', '[]')} + {named}.transformList(index, item, {alias})",
+        f"{own} || !{low} ? [] : {_create('spec.securityContext', 'sysctls', '[]')} + [{sysctl}]",
+    ]
 
 
 def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, first: str, *more: str) -> dict[str, Any]:
     """Return the spec of a policy that adds containers from the index `first` on.
 
-    It parses no value, because it runs before the checks. A pod that has the containers, such as a copy of another
-    pod, only gets the description of its own containers.
+    It must work with any value, because it runs before the checks. A pod that has the containers, such as a
+    copy of another pod, only gets the description of its own containers.
     """
     names = [container["name"] for container in sidecar.init_containers]
     has_sidecar = f"object.spec.?initContainers.orValue([]).exists(each, each.name in {names})"
@@ -87,11 +112,13 @@ def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, fir
     }
 
 
-def validating_spec(namespaces: Sequence[str], validations: Iterable[Validation]) -> dict[str, Any]:
+def validating_spec(
+    namespaces: Sequence[str], validations: Iterable[Validation], cluster_domain: str
+) -> dict[str, Any]:
     """Return the spec of a policy that checks pods and the pod templates of workloads."""
     return {
         **_matching(namespaces, [_PODS, *_WORKLOADS], {"changes-pods": CHANGES_PODS}),
-        "variables": _named(variables()),
+        "variables": _named(variables(cluster_domain)),
         "validations": [*validations],
     }
 
@@ -130,7 +157,8 @@ def _named(expressions: dict[str, str]) -> list[dict[str, str]]:
 
 def _create(parent: str, field: str, empty: str) -> str:
     """Return the expression for the patches that create a list or a map of the pod, if it is missing."""
-    return f"(has(object.{parent}.{field}) ? [] : [{_add(_literal(f'/{parent}/{field}'), empty)}])"
+    path = _literal(f"/{parent.replace('.', '/')}/{field}")
+    return f"(has(object.{parent}.{field}) ? [] : [{_add(path, empty)}])"
 
 
 def _set(field: str, values: dict[str, str]) -> str:

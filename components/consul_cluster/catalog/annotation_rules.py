@@ -5,6 +5,7 @@ They use only functions of Kubernetes 1.30: an error in them would hide the mess
 """
 
 import json
+import re
 from collections.abc import Iterator, Sequence
 
 from consul_cluster.catalog.containers import running_containers
@@ -14,9 +15,10 @@ from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 PREFIX = f"{PROJECT}/"
-ANNOTATIONS = ("port", "check", "tags", "meta", "mesh")
+ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
 PORT = f"{PREFIX}port"
 MESH = f"{PREFIX}mesh"
+UPSTREAMS = f"{PREFIX}upstreams"
 CONTAINERS = f"{PREFIX}containers"
 """The annotation in which the admission policy describes the pod's containers: containers.py."""
 
@@ -56,11 +58,19 @@ def is_in(namespaces: Sequence[str]) -> str:
     return f"request.namespace in {json.dumps([*namespaces])}"
 
 
+def named_upstreams(annotations: str, cluster_domain: str) -> str:
+    """Return the expression for the well-formed items of UPSTREAMS, each a list of the host's labels and the port."""
+    items = _split(f"string({annotations}[?'{UPSTREAMS}'].orValue(''))")
+    host = rf"{LABEL}(\.{LABEL}(\.svc(\.{re.escape(cluster_domain)})?)?)?"
+    formed = _matches("item", f"{host} *: *{_NUMBER}")
+    return f"{items}.map(item, {formed}, item.split(':')[0].trim().split('.') + [item.split(':')[1].trim()])"
+
+
 CHANGES_PODS = f"oldObject == null || {_POD} != {_POD.replace('object', 'oldObject')}"
 """Whether a request creates an object or changes its pod template. Nothing else may be refused, such as scaling."""
 
 
-def variables() -> dict[str, str]:
+def variables(cluster_domain: str) -> dict[str, str]:
     """Return the expressions that the rules use by name. Each may use those before it."""
     last = "item.split('=')[size(item.split('=')) - 1].trim()"
     return {
@@ -73,7 +83,22 @@ def variables() -> dict[str, str]:
         "hasEnvoy": f"variables.containers.exists(each, each.name == '{ENVOY}')",
         "numbers": f"{_plain_items('port')}.map(item, {last}).map(item, {_number('item')})",
         "checked": "(variables.check.trim().lowerAscii().split('/')[0] + ':').split(':')[1]",
+        "listened": f"variables.numbers + [{_number('variables.checked')}] + {_declared_ports()}",
+        "local": f"{_plain_items('mesh')}.map(item, item.contains(':'), item.split(':').map(part, part.trim()))",
+        "named": named_upstreams("variables.annotations", cluster_domain),
     }
+
+
+def _declared_ports() -> str:
+    """Return the expression for the TCP ports that the containers declare, or at which Kubernetes probes them."""
+    declared = "each.?ports.orValue([]).map(port, port.?protocol.orValue('TCP') == 'TCP', string(port.containerPort))"
+    probed = ", ".join(
+        f"string(each.?{probe}Probe.{handler}.port.orValue(0))"
+        for probe in ("startup", "readiness", "liveness")
+        for handler in ("httpGet", "tcpSocket", "grpc")
+    )
+    # Kubernetes 1.30 cannot flatten a list.
+    return f"variables.containers.map(each, ({declared} + [{probed}]).join(' ')).join(' ').split(' ')"
 
 
 Validation = dict[str, str]
@@ -174,6 +199,7 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
         f"or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
+    yield from _named_upstream_errors(naming)
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
     yield _validation(
         f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
@@ -190,6 +216,36 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
         "variables.meshed || variables.mesh == '' || !variables.hasEnvoy",
         f"'annotation {MESH} = false cannot be used with the container {ENVOY}. If the pod is a copy of another, "
         f"remove the containers and volumes consul-*, and the label {MESH}'",
+    )
+
+
+def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
+    """Yield the validations without which a call by a usual name would miss its upstream."""
+    yield _validation(
+        "variables.meshed || variables.upstreams.trim() == ''",
+        f"'annotation {UPSTREAMS} cannot be used outside the mesh: add the annotation {MESH}: \"true\"'",
+    )
+    port, services = "item[size(item) - 1]", "(variables.named + variables.local)"
+    yield _annotation(
+        "upstreams",
+        f"size(variables.named) == size({_plain_items('upstreams')}) && size({services}) <= {_MOST_UPSTREAMS} "
+        f"&& variables.named.all(item, !{_matches('item[0]', naming.reserved_services)} "
+        f"&& !({port} in ['{MESH_PORT}', '{STATUS_PORT}']) && {services}.exists_one(other, other[0] == item[0]))",
+        "the names and ports that the application calls, such as db:5432, api:80, cart.billing:80: SERVICE:PORT or "
+        f"SERVICE.NAMESPACE:PORT. Each service stands once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
+        f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
+    )
+    yield _shared_port("named", UPSTREAMS, "cannot be used")
+
+
+def _shared_port(upstreams: str, annotation: str, verdict: str) -> Validation:
+    """Return the validation that the application listens at no port of an upstream. Linux would refuse the second."""
+    shared = f"variables.{upstreams}.filter(item, item[size(item) - 1] in variables.listened)"
+    return _validation(
+        f"!variables.meshed || size({shared}) == 0",
+        f"{shared}.map(item, 'annotation {annotation}: the port ' + item[size(item) - 1] + ' of ' + item[0] + "
+        f"' {verdict}: the pod itself listens at it, and Envoy would take it first. Let the application listen at "
+        "another port, or call the upstream at another')[0]",
     )
 
 
@@ -218,6 +274,7 @@ def warnings() -> Iterator[Validation]:
         f"variables.meshed || size({left}) == 0",
         f"'annotation ' + {left}[0] + ' is ignored, and the pod gets no Envoy: use the annotation {MESH}'",
     )
+    yield _shared_port("local", MESH, "may not work")
     unfollowed = (
         "variables.containers.filter(each, each.?readinessProbe.exec.hasValue() "
         "|| each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())"
@@ -252,7 +309,11 @@ def _items(name: str) -> str:
 
 def _plain_items(name: str) -> str:
     """Return the expression for an annotation's parts between commas and line breaks."""
-    return _trimmed(f"variables.{name}.replace('\\n', ',').split(',')")
+    return _split(f"variables.{name}")
+
+
+def _split(text: str) -> str:
+    return _trimmed(f"{text}.replace('\\n', ',').split(',')")
 
 
 def _trimmed(parts: str) -> str:

@@ -57,14 +57,15 @@ def create_registration(
     role = _create_role(cluster, opts)
     if not settings.register_pods:
         return
-    namespaces = settings.client_namespaces
-    denying = _create_policy(cluster, "errors", validating_spec(namespaces, errors(naming, in_mesh)), "Deny", opts)
-    _create_policy(cluster, "warnings", validating_spec(namespaces, warnings()), "Warn", opts)
+    namespaces, domain = settings.client_namespaces, settings.cluster_domain
+    refusals = validating_spec(namespaces, errors(naming, in_mesh), domain)
+    denying = _create_policy(cluster, "errors", refusals, "Deny", opts)
+    _create_policy(cluster, "warnings", validating_spec(namespaces, warnings(), domain), "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
     if meshed:
-        _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, annotations), None, last)
+        _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, annotations, domain), None, last)
     if pulumi.runtime.is_dry_run():
         pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
 

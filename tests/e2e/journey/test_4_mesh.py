@@ -36,6 +36,10 @@ def test_a_call_comes_in_by_a_service_and_reaches_each_db(mesh: Consul, consul: 
     wait_for("access log", lambda: '"bytes_sent"' in mesh.kubectl("logs", "deployment/web", "--container=consul-envoy"))
 
 
+def test_a_call_by_the_usual_name_passes_envoy(mesh: Consul) -> None:
+    assert call(mesh, "deployment/report", "http://db/").startswith("db-")
+
+
 def test_there_is_no_way_around_envoy(mesh: Consul) -> None:
     db = one_of(mesh, "db")["status"]["podIP"]
     for caller, port in (("outsider", 5432), ("deployment/web", 5432), ("outsider", 20001)):

@@ -1,5 +1,5 @@
-# Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META, MESH and CONTAINERS. annotation_rules.py and
-# containers.py describe their forms. $role is that of register.sh.
+# Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META, MESH, UPSTREAMS and CONTAINERS.
+# annotation_rules.py and containers.py describe their forms. $role is that of register.sh.
 
 def trimmed: match("\\S([\\s\\S]*\\S)?").string // "";
 def filled: map(trimmed | select(. != ""));
@@ -23,6 +23,11 @@ def port($containers): tostring as $given
 def ports: env.PORT // "" | plain_items | (length > 1) as $several
     | map(if contains("=") then pair("=") else {key: (if $several then . else null end), value: .} end
         | {name: .key, number: (.value | port(containers))});
+
+def upstreams: plain_items | map(select(contains(":")) | pair(":") | {name: (.key | split(".")[0]), port: (.value | port([]))});
+
+# The pod's host aliases lead the usual names of an upstream to the address of its position: admission.py.
+def named_upstreams: env.UPSTREAMS // "" | upstreams | to_entries | map(.value + {address: "127.0.1.\(.key + 1)"});
 
 # Checks run more often than most probes, so that a new pod gets calls soon.
 def interval: if $role == "mesh" then 1 else 2 end;
@@ -69,7 +74,7 @@ ports as $ports
     $ports,
     tags: (env.TAGS // "" | items),
     meta: (env.META // "" | items | map(pair("=")) | from_entries),
-    upstreams: (env.MESH // "" | plain_items | map(select(contains(":")) | pair(":") | {name: .key, port: (.value | port([]))})),
+    upstreams: ((env.MESH // "" | upstreams | map(.address = "127.0.0.1")) + named_upstreams),
     checks: (env.CHECK // "" | trimmed
         | if $ports == [] then [] elif . == "" then [connection($ports[0].number), (containers[] | probe)] else written($ports[0].number) end
         | map(if .kind | startswith("http") then .path |= escaped else . end))

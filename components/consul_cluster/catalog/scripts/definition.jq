@@ -40,7 +40,7 @@ def proxy: "\($id)-sidecar-proxy" as $own | {
     Port: (env.MESH_PORT | tonumber),
     Proxy: {
         LocalServiceAddress: "127.0.0.1",
-        Upstreams: (.upstreams | map({DestinationName: .name, LocalBindAddress: "127.0.0.1", LocalBindPort: .port}))
+        Upstreams: (.upstreams | map({DestinationName: .name, LocalBindAddress: .address, LocalBindPort: .port}))
     },
     Checks: [closed($own), {CheckID: $own, Name: "Instance", AliasService: $id, Status: (if $maintenance == "" then $status else "critical" end)}]
 };

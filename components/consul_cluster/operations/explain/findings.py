@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX
+from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX, UPSTREAMS
 from consul_cluster.consul.agent_config import HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod_state import ENDING, pod_state
@@ -49,7 +49,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
-        direct = _is_outside_mesh(upstream) and upstream.name not in _upstream_ports(facts.pod)
+        direct = _is_outside_mesh(upstream) and upstream.name not in _addresses(facts.pod)
         if _is_meshed(facts.pod) and not direct:
             yield Finding("upstream", *_declared(facts, upstream))
             yield Finding("intention", *_intention(facts, upstream))
@@ -66,8 +66,11 @@ def _is_meshed(pod: Json) -> bool:
     return _annotations(pod).get(MESH, "false").strip().lower() != "false"
 
 
-def _upstream_ports(pod: Json) -> dict[str, str]:
-    return dict(re.findall(r"([^\s,:]+) *: *(\d+)", _annotations(pod).get(MESH, "")))
+def _addresses(pod: Json) -> dict[str, str]:
+    """Return where the application must call each of its upstreams."""
+    local, named = (re.findall(r"([^\s,:]+) *: *(\d+)", _annotations(pod).get(key, "")) for key in (MESH, UPSTREAMS))
+    addresses = {service: f"127.0.0.1:{port}" for service, port in local}
+    return addresses | {host.partition(".")[0]: f"{host}:{port}" for host, port in named}
 
 
 def _logs(facts: Facts, container: str) -> str:
@@ -84,7 +87,8 @@ def _annotation(facts: Facts) -> tuple[str, str]:
         return f"{CHART_INJECT} is for the official chart, and is ignored", remedy
     if not meshed and PORT not in annotations:
         return f"the pod has neither {PORT} nor {MESH}", f"Add one to the pod template, and {_REPLACE}"
-    return ", ".join(f"{key} = {' '.join(annotations[key].split())}" for key in (PORT, MESH) if key in annotations), ""
+    shown = (PORT, MESH, UPSTREAMS)
+    return ", ".join(f"{key} = {' '.join(annotations[key].split())}" for key in shown if key in annotations), ""
 
 
 def _sidecar(facts: Facts) -> tuple[str, str]:
@@ -182,7 +186,9 @@ def _doubt(upstream: Upstream) -> str:
 
 
 def _add_upstream(upstream: Upstream) -> str:
-    return f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
+    return (
+        f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation {UPSTREAMS} (docs/upstreams.md), and {_REPLACE}"
+    )
 
 
 def _explain_upstream(upstream: Upstream) -> str:
@@ -199,12 +205,15 @@ def _is_plain(upstream: Upstream) -> bool:
 
 
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
-    ports = _upstream_ports(facts.pod)
-    if upstream.name not in ports:
-        return f"{upstream.name} is not in the annotation {MESH}", _add_upstream(upstream)
+    address = _addresses(facts.pod).get(upstream.name)
+    if address is None:
+        return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(upstream)
+    aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}
+    if (host := address.partition(":")[0]) not in {*aliases, "127.0.0.1"}:
+        return f"the pod has no host alias {host}", f"Only new pods get it: {_REPLACE}. See docs/upstreams.md"
     if _is_outside_mesh(upstream) and _is_plain(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
-    return f"the application must call {upstream.name} at 127.0.0.1:{ports[upstream.name]}", ""
+    return f"the application must call {upstream.name} at {address}", ""
 
 
 def _intention(facts: Facts, upstream: Upstream) -> tuple[str, str]:

@@ -180,3 +180,11 @@ def test_a_pod_without_a_port_or_that_stops_takes_no_calls(pod: dict[str, str]) 
     found = in_mesh(**pod)
     for service in (found, found["Connect"]["SidecarService"]):
         assert ("Takes calls" in [check["Name"] for check in service["Checks"]]) == bool(pod)
+
+
+@given(st.dictionaries(NAMES, st.integers(1, 65535)), st.sampled_from(["", ".shop", ".shop.svc.a.b"]), SEPARATORS)
+def test_each_named_upstream_has_its_own_address(ports: dict[str, int], rest: str, separator: str) -> None:
+    written = separator.join(["", *(f"{name}{rest} : {port}" for name, port in ports.items()), ""])
+    found = definition("mesh", MESH="db:5432", UPSTREAMS=written, MESH_PORT="20000")["Connect"]["SidecarService"]
+    named = [(name, f"127.0.1.{place}", port) for place, (name, port) in enumerate(ports.items(), 1)]
+    assert [tuple(each.values()) for each in found["Proxy"]["Upstreams"]] == [("db", "127.0.0.1", 5432), *named]
