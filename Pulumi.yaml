@@ -201,6 +201,12 @@ config:
     type: string
     description: The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
     default: ''
+  registerServices:
+    description: Whether the endpoints of Services in `clientNamespaces` with the annotation `consul-cluster/service` become instances in Consul
+    default: false
+  externalServices:
+    description: Services outside Kubernetes, with the addresses of their instances. Nobody checks their health
+    default: {}
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy
     default: []

@@ -39,6 +39,9 @@ GATEWAY = "gateway"
 PEER_WATCH = "peer-watch"
 """The roles of the mesh gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
 
+SYNC = "sync"
+"""The role of the pod that registers Services and external services, which has an ACL token like an agent."""
+
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""
 

@@ -136,6 +136,11 @@ class Naming:
         return f"{self.name}-peer-watch"
 
     @property
+    def sync(self) -> str:
+        """Return the name of the Deployment that registers Services, of its ServiceAccount, and of its node."""
+        return f"{self.name}-sync"
+
+    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -169,6 +174,7 @@ class Naming:
             self.gateway: settings.has_mesh_gateway,
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
+            self.sync: settings.syncs,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 

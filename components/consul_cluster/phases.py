@@ -19,6 +19,7 @@ from consul_cluster.agents.agent_files import (
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
 from consul_cluster.catalog.registration_objects import create_registration
+from consul_cluster.catalog.sync import create_sync
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
@@ -211,5 +212,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_cluster_dns(cluster, base.services, steps.next(healthy))
     create_mesh_gateway(cluster, acl, closed)
     create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
+    create_sync(cluster, agents.files, acl, steps.next(healthy))
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, issued)

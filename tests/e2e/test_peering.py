@@ -108,7 +108,9 @@ def a_hung_gateway_gets_no_calls_and_restarts(pair: Pair) -> None:
     faults.freeze(east.cluster, "east", pod, "consul-envoy")
     wait_for("withdrawal of the gateway", lambda: gateways() == {1}, 20)
     with no_call_fails(west.apps):
-        wait_for("message", lambda: f"{pod}, a pod for the peers, is not ready" in east.status())
+        wait_for(
+            "message", lambda: f"{pod}, a pod of the Deployment consul-mesh-gateway, is not ready" in east.status()
+        )
         wait_for("restart of its Envoy", lambda: gateways() == {2}, 150)
     east.consul.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
 

@@ -119,9 +119,13 @@ def sleep_before_stop(seconds: int) -> LifecycleArgsDict:
 
 def sidecar_command(role: str, *for_envoy: str) -> list[str]:
     """Return the command of a sidecar with one of the roles of register.sh."""
-    names = ("health.jq", "annotations.jq", "definition.jq")
-    filters = (without_comments((SCRIPTS / name).read_text()) for name in names)
+    filters = (jq_program("health.jq"), jq_program("text.jq", "annotations.jq"), jq_program("definition.jq"))
     return shell(SCRIPTS / "register.sh", role, *filters, *for_envoy)
+
+
+def jq_program(*names: str) -> str:
+    """Return the files of SCRIPTS with these names as one program."""
+    return "".join(without_comments((SCRIPTS / name).read_text()) for name in names)
 
 
 def container_name(naming: Naming) -> str:

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT
+from consul_cluster.identity import AGENT, CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT, SYNC
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -131,6 +131,9 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
         yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
+    if settings.syncs:
+        services = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
+        yield Token(SYNC, agents, f'node "{naming.sync}" {{ policy = "write" }}\n{services}')
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

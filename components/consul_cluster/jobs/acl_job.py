@@ -83,8 +83,15 @@ def create_acl_job(
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
+        "SYNC_NODE": cluster.naming.sync,
         **entries_environment(settings),
     }
+    programs = [
+        "apply_acls.sh",
+        "apply_entries.sh",
+        "apply_peers.sh",
+        *([] if settings.syncs else ["remove_synced.sh"]),
+    ]
     secrets = {"tokens": acl.job}
     if settings.has_logins:
         secrets["reviewer"] = reviewer = create_reviewer(cluster, opts)
@@ -94,7 +101,7 @@ def create_acl_job(
         )
     # Pulumi shows the log of a failed Job as the error. It begins with the cause, because a success prints nothing.
     script = Script(
-        in_sequence(SCRIPTS / "apply_acls.sh", SCRIPTS / "apply_entries.sh", SCRIPTS / "apply_peers.sh"),
+        in_sequence(*(SCRIPTS / name for name in programs)),
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,

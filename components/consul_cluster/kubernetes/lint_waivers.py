@@ -24,7 +24,10 @@ TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernete
 """The annotations for a pod that mounts the token of its ServiceAccount."""
 
 _NO_PROBE = "the pod serves nothing, and each of its calls has a time limit"
-PROBE_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}", "checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
+LIVENESS_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}"}
+"""The annotations for a pod without a liveness probe that runs for good."""
+
+PROBE_WAIVER = LIVENESS_WAIVER | {"checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 """The annotations for a pod without probes that runs for good."""
 
 

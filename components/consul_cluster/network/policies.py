@@ -141,6 +141,10 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     logout = jobs.get(naming.logout, [])
     yield logout, servers, tcp(HTTPS_PORT)
     yield logout, _ANYBODY, _KUBERNETES_API
+    sync = jobs.get(naming.sync, [])
+    yield sync, servers, tcp(HTTPS_PORT)
+    if settings.register_services:
+        yield sync, _ANYBODY, _KUBERNETES_API
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:

@@ -15,6 +15,7 @@ from consul_cluster.consul_versions import MAINTAINED, dotted, is_too_old, oldes
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings
+from consul_cluster.settings.catalog_settings import CatalogSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings, hides_other_names
 from consul_cluster.settings.consul_settings import ConsulSettings
@@ -55,6 +56,7 @@ class Settings(
     NetworkSettings,
     MeshRuleSettings,
     MeshSettings,
+    CatalogSettings,
     AccessSettings,
     SnapshotSettings,
     KeySettings,
@@ -133,9 +135,17 @@ class Settings(
                 agent, address = [*outside.items()][index - len(addresses)]
                 yield Conflict(["outside_agents"], reason, f".{agent}", address)
         yield from self._token_conflicts()
+        yield from self._catalog_conflicts()
         yield from islice(self._mesh_conflicts(), 1)
         yield from self._peer_conflicts()
         yield from self._peer_entry_conflicts()
+
+    def _catalog_conflicts(self) -> Iterator[Conflict]:
+        if self.register_services and not self.client_namespaces:
+            yield Conflict(["register_services"], "add the namespaces of the Services to clientNamespaces")
+        if self.syncs and not self.acl_enabled:
+            reason = "the Job that removes these instances needs ACLs: set aclEnabled to true"
+            yield Conflict(["register_services", "external_services"], reason, value=NOT_SHOWN)
 
     def _peer_conflicts(self) -> Iterator[Conflict]:
         if self.peers and not self.acl_enabled:

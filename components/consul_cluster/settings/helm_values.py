@@ -58,6 +58,7 @@ HELM_VALUES = {
     "client.extraConfig": "clientConfig",
     "client.resources": "clientResources",
     "client.updateStrategy": "clientMaxUnavailable",
+    "syncCatalog": "registerServices",
     "ui.ingress": "ingressEnabled",
     "ui.ingress.annotations": "ingressAnnotations",
     "ui.ingress.hosts": "ingressHost",

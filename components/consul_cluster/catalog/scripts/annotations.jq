@@ -1,17 +1,6 @@
 # Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META, MESH, UPSTREAMS and CONTAINERS.
 # annotation_rules.py and containers.py describe their forms. $role is that of register.sh.
 
-def trimmed: match("\\S([\\s\\S]*\\S)?").string // "";
-def filled: map(trimmed | select(. != ""));
-
-# The lines of a text or, if it has only one, its parts between commas.
-def items: split(if test("\n[ \t]*\\S") then "\n" else "," end) | filled | map(gsub("[\t\r]"; " "));
-
-# For items that contain no comma: both commas and line breaks separate them.
-def plain_items: [split("\n")[] | split(",")[]] | filled;
-
-def pair($separator): split($separator) | {key: (.[0] | trimmed), value: (.[1:] | join($separator) | trimmed)};
-
 def containers: env.CONTAINERS // "" | if . == "" then [] else fromjson end;
 
 # A port by its number, or by its name in one of the containers.

@@ -7,7 +7,8 @@ from typing import Annotated
 import typer
 
 from consul_cluster.operations.explain.facts import gather
-from consul_cluster.operations.explain.findings import as_lines, findings
+from consul_cluster.operations.explain.findings import as_lines, findings, up_to_failure
+from consul_cluster.operations.explain.services import service_steps
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.server import server_of
@@ -19,7 +20,12 @@ _TIMEOUT_SECONDS = 60
 
 def explain(
     stack: Stack,
-    pod: Annotated[str, typer.Argument(help="The application's pod.", metavar="NAMESPACE/POD", show_default=False)],
+    pod: Annotated[
+        str,
+        typer.Argument(
+            help="The application's pod, or NAMESPACE/service/NAME.", metavar="NAMESPACE/POD", show_default=False
+        ),
+    ],
     upstream: Annotated[
         str | None,
         typer.Argument(help="A service that the pod calls.", metavar="[UPSTREAM]", show_default=False),
@@ -27,22 +33,30 @@ def explain(
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
-    """Say why a pod is not found in Consul, or why its calls to UPSTREAM fail.
+    """Say why a pod or a Service is not found in Consul, or why its calls to UPSTREAM fail.
 
     The command prints a line for each step up to the first that fails, and what to do. It changes nothing.
     Exit codes: 0 if no step fails, 3 if one does, 1 if the command could not look.
     """
     # `kubectl get --output name` prints pod/NAME, and the annotation has NAME:PORT.
-    place = re.fullmatch(f"({LABEL})/(?:pods?/)?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip())
-    called = re.fullmatch(rf"({LABEL})(\.service\.\S+|:\d+)?", (upstream or "").strip().lower())
+    place = re.fullmatch(
+        f"({LABEL})/(?:pods?/|(?P<service>services?/|svc/))?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip()
+    )
+    called = re.fullmatch(rf"({LABEL})([.:]\S+)?", (upstream or "").strip().lower())
     if not place:
         raise typer.BadParameter(f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0")
     if upstream is not None and not called:
         raise typer.BadParameter(f"{upstream!r} cannot be used; allowed: the name of a service, such as db")
+    if called and place["service"]:
+        raise typer.BadParameter(f"{upstream!r} cannot be used with a Service, which calls nobody: name a pod")
     with errors_presented():
         cluster = cluster_of(stack, component, namespace)
         server = replace(server_of(stack, cluster), timeout_seconds=_TIMEOUT_SECONDS)
-        found = findings(gather(server, cluster.settings, place[1], place["name"], called[1] if called else None))
+        subject = (server, cluster.settings, place[1], place["name"])
+        if place["service"]:
+            found = up_to_failure(service_steps(*subject))
+        else:
+            found = findings(gather(*subject, called[1] if called else None))
     print(*as_lines(found), sep="\n")
     if found[-1].remedy:
         raise typer.Exit(3)

@@ -1,7 +1,7 @@
 """The steps from a pod's annotation to a call that arrives, each judged from the facts. Pure."""
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX, UPSTREAMS
@@ -22,9 +22,14 @@ class Finding(NamedTuple):
 
 
 def findings(facts: Facts) -> list[Finding]:
-    """Return a finding for each step, up to the first that fails."""
+    """Return a finding for each step of a pod, up to the first that fails."""
+    return up_to_failure(_steps(facts))
+
+
+def up_to_failure(steps: Iterable[Finding]) -> list[Finding]:
+    """Return the findings up to the first that has failed, and take no later step."""
     found: list[Finding] = []
-    for finding in _steps(facts):
+    for finding in steps:
         found.append(finding)
         if finding.remedy:
             break

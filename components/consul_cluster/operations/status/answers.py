@@ -134,8 +134,8 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    for_peers = [name for name in (naming.gateway, naming.peer_watch) if name in cluster.deployments]
-    workload_problems += not_ready(every_pod, for_peers)
+    deployments = [name for name in (naming.gateway, naming.peer_watch, naming.sync) if name in cluster.deployments]
+    workload_problems += not_ready(every_pod, deployments)
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
         update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
         asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]

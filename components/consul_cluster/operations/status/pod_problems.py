@@ -22,7 +22,7 @@ def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str
             yield f"The Deployment {deployment} has no pod: read its events, or run pulumi up --refresh"
         for name, pod in own.items():
             if (state := pod_state(pod)) not in (READY, ENDING):
-                yield f"{name}, a pod for the peers, is not ready: {state}"
+                yield f"{name}, a pod of the Deployment {deployment}, is not ready: {state}"
 
 
 def refused_pod(job: str, events: Sequence[Mapping[str, Any]]) -> str:

@@ -1,0 +1,91 @@
+"""The pod that registers Kubernetes' Services and external services: README.md beside this file, Services."""
+
+import json
+
+import pulumi
+from pulumi_kubernetes.apps.v1 import Deployment
+
+from consul_cluster.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
+from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.catalog.sidecar import SCRIPTS, jq_program
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import servers_url
+from consul_cluster.identity import SYNC
+from consul_cluster.jobs.script_job import Script, script_pod
+from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
+from consul_cluster.kubernetes.pod import ACCOUNT_DIR
+from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Settings
+from consul_cluster.settings.catalog_settings import host_and_port
+
+_WORK = TEMPORARY_MOUNT["mount_path"]
+
+PROBLEMS_FILE = f"{_WORK}/problems"
+"""The pod's file with a line `NAMESPACE/SERVICE: PROBLEM` for each Service that cannot be registered."""
+
+# For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
+_ROUND_SECONDS = 30
+
+_RULES = [
+    {"api_groups": [group], "resources": [resource], "verbs": ["list", "watch"]}
+    for group, resource in (("", "services"), ("discovery.k8s.io", "endpointslices"))
+]
+
+
+def sync_command() -> list[str]:
+    """Return the pod's command."""
+    programs = (jq_program("text.jq", "watched.jq"), jq_program("instances.jq"), jq_program("transactions.jq"))
+    return shell(SCRIPTS / "sync.sh", *programs)
+
+
+def sync_environment(naming: Naming, settings: Settings) -> dict[str, str]:
+    """Return the variables that say what sync.sh registers. Pure."""
+    external = [
+        {"ID": f"{service}_{address}", "Service": service, "Address": host, "Port": port}
+        for service, addresses in settings.external_services.items()
+        for address in addresses
+        for host, port in [host_and_port(address)]
+    ]
+    return {
+        "NODE": naming.sync,
+        "NAMESPACES": " ".join(dict.fromkeys(settings.client_namespaces) if settings.register_services else ()),
+        "EXTERNAL": json.dumps(external, separators=(",", ":")),
+        "RESERVED_NAMES": naming.reserved_services,
+        "OWNERS": " ".join(settings.service_logins),
+    }
+
+
+def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+    """Create the Deployment, if the settings ask for it. The update waits for its first round."""
+    naming, settings, name = cluster.naming, cluster.settings, cluster.naming.sync
+    if not settings.syncs:
+        return
+    if settings.register_services:
+        # The namespaces need not exist yet, so Roles in them cannot give this permission.
+        grant_in_all_namespaces(cluster, name, SYNC, _RULES, opts)
+    places = {"CONSUL_HTTP_ADDR": servers_url(naming), "ACCOUNT_DIR": ACCOUNT_DIR, "WORK": _WORK}
+    script = Script(
+        sync_command(),
+        sync_environment(naming, settings) | places | token_environment(acl),
+        _ROUND_SECONDS,
+        volumes=[*token_volumes(acl, SYNC), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
+        mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
+        calls_kubernetes=settings.register_services,
+        ready_file=f"{_WORK}/synced",
+    )
+    Deployment(
+        name,
+        metadata={**cluster.metadata(name), "annotations": waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER},
+        spec={
+            "replicas": 1,
+            # Two pods with different settings would undo each other's changes.
+            "strategy": {"type": "Recreate"},
+            "selector": {"match_labels": naming.workload_labels(name)},
+            "template": script_pod(name, cluster, files, script, "Always"),
+        },
+        opts=opts,
+    )

@@ -1,0 +1,58 @@
+"""The steps from a Service's annotation to its instances in the catalog."""
+
+import json
+from collections.abc import Iterator
+from urllib.parse import quote
+
+from consul_cluster.catalog.annotation_rules import PREFIX
+from consul_cluster.catalog.sync import PROBLEMS_FILE
+from consul_cluster.operations.explain.facts import Json
+from consul_cluster.operations.explain.findings import Finding
+from consul_cluster.operations.server import Server
+from consul_cluster.operations.terminal import OperationError, run
+
+_ANNOTATION = f"{PREFIX}service"
+
+
+def service_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
+    """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such Service."""
+    get = ["kubectl", "--namespace", namespace, "get", "service", name, "--ignore-not-found", "--output=json"]
+    if not (found := run(get, timeout_seconds=server.timeout_seconds)):
+        raise OperationError(f"There is no Service {namespace}/{name}. List them: kubectl -n {namespace} get services")
+    yield Finding("annotation", *_annotation(json.loads(found)))
+    yield Finding("sync", *_sync(server, settings, namespace, name))
+    yield Finding("instances", *_instances(server, namespace, name))
+
+
+def _annotation(service: Json) -> tuple[str, str]:
+    value = service["metadata"].get("annotations", {}).get(_ANNOTATION, "false").strip()
+    if value.lower() == "false":
+        return "the Service does not ask for a registration", f'Give it the annotation {_ANNOTATION}: "true"'
+    return f"{_ANNOTATION} = {value}", ""
+
+
+def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[str, str]:
+    if not settings.get("registerServices"):
+        return "registerServices is false", "Set it, and run pulumi up"
+    if namespace not in settings["clientNamespaces"]:
+        return f"the namespace {namespace} is not in clientNamespaces", "Add it, and run pulumi up"
+    sync = f"deployment/{server.naming.sync}"
+    if not server.kubectl("get", sync, "--output=jsonpath={.status.readyReplicas}"):
+        return f"{sync} is not ready", f"Read its log: kubectl -n {server.naming.namespace} logs {sync}"
+    problems = dict(
+        line.split(": ", 1) for line in server.kubectl("exec", sync, "--", "cat", PROBLEMS_FILE).splitlines()
+    )
+    if problem := problems.get(f"{namespace}/{name}"):
+        return problem, "Correct the Service: docs/services.md. Until then, its instances stay as they are"
+    return f"{sync} follows the Service", ""
+
+
+def _instances(server: Server, namespace: str, name: str) -> tuple[str, str]:
+    own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
+    checks = server.call(f"health/node/{server.naming.sync}?stale&filter={own}")
+    slices = f"kubectl -n {namespace} get endpointslices --selector kubernetes.io/service-name={name}"
+    if not checks:
+        return "the catalog has none", f"Check the selector and the ports, or the load balancer's address: {slices}"
+    healthy = sum(check["Status"] == "passing" for check in checks)
+    text = f"{healthy} of the {len(checks)} instances of {checks[0]['ServiceName']} are healthy"
+    return text, "" if healthy else f"Make a pod of the Service ready: {slices}"

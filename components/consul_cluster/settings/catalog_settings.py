@@ -1,0 +1,76 @@
+"""The settings of the services that get into the catalog without a sidecar. Pure."""
+
+import re
+from collections.abc import Iterator
+from ipaddress import IPv4Address, IPv6Address
+from typing import Annotated
+
+from pydantic import Field
+
+from consul_cluster.identity import AGENT
+from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME_MAX_CHARACTERS, SUBDOMAIN
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.value_types import Host, Label, distinct, only
+
+# They are one environment variable of a pod, which has at most 128 KiB.
+_MOST_ADDRESSES = 150
+
+
+def host_and_port(address: str) -> tuple[str, int]:
+    """Return the parts of HOST:PORT. Raises ValueError if it has another form."""
+    found = re.fullmatch(rf"(?:\[(?P<ip>[0-9a-f:.]+)\]|(?P<host>{SUBDOMAIN})\.?):(?P<port>[0-9]{{1,5}})", address)
+    if not found or not 0 < int(found["port"]) < 2**16 or len(found["host"] or "") > OBJECT_NAME_MAX_CHARACTERS:
+        raise ValueError(address)
+    host = str(IPv6Address(found["ip"])) if found["ip"] else found["host"]
+    # The last label of a host name is not a number (RFC 1123, section 2.1).
+    if not found["ip"] and host.rpartition(".")[2].isdigit():
+        IPv4Address(host)
+    return host, int(found["port"])
+
+
+_Address = Annotated[Host, only(lambda address: bool(host_and_port(address)))]
+_Service = Annotated[
+    Label,
+    only(
+        lambda name: name != AGENT and not name.endswith("-sidecar-proxy"),
+        f"a service other than {AGENT} and NAME-sidecar-proxy",
+    ),
+]
+ExternalServices = dict[_Service, Annotated[tuple[_Address, ...], Field(min_length=1), distinct()]]
+
+
+class CatalogSettings(Topic):
+    """The settings of the services that get into the catalog without a sidecar."""
+
+    register_services: Annotated[
+        bool,
+        Setting(
+            purpose="Whether the endpoints of Services in `clientNamespaces` with the annotation "
+            "`consul-cluster/service` become instances in Consul",
+            allowed="true or false; true only with clientNamespaces and aclEnabled",
+            change=Change("in place, restarts no agent; `false` removes the instances"),
+        ),
+    ] = False
+    external_services: Annotated[
+        ExternalServices,
+        Setting(
+            purpose="Services outside Kubernetes, with the addresses of their instances. Nobody checks their health",
+            allowed='a map from a service to a list of HOST:PORT, such as {"db": ["db.example.com:5432", '
+            f'"10.1.0.5:5432", "[fd00::5]:5432"]}}; at most {_MOST_ADDRESSES} addresses; empty if aclEnabled is false',
+            change=Change("in place, restarts no agent"),
+            secret=False,
+        ),
+    ] = {}
+
+    @property
+    def syncs(self) -> bool:
+        """Return whether a pod registers Services or external services."""
+        return self.register_services or bool(self.external_services)
+
+    def _conflicts(self) -> Iterator[Conflict]:
+        if (count := sum(map(len, self.external_services.values()))) > _MOST_ADDRESSES:
+            yield Conflict(
+                ["external_services"], f"it has {count} addresses; at most {_MOST_ADDRESSES}", value=NOT_SHOWN
+            )
