@@ -236,6 +236,16 @@ config:
   meshAccessLogs:
     description: Whether the mesh's proxies log each connection or request
     default: false
+  apiGateways:
+    description: The gateways that lead calls from outside into the mesh. Each gets the intentions for its routes
+    default: {}
+  terminatingGateway:
+    description: The services outside the mesh that pods in it may call, through a gateway that checks intentions
+    default: {}
+  meshGatewayAddress:
+    type: string
+    description: The address of a load balancer in front of the mesh gateway. The meshes of peers then need no route to pods here
+    default: ''
   clusterDns:
     type: string
     description: 'Who makes Kubernetes'' DNS forward Consul''s names, so that every pod resolves them: the stack (coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)'

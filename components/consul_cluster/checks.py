@@ -6,6 +6,7 @@ from datetime import datetime
 import pulumi
 
 from consul_cluster.changes.update import Update
+from consul_cluster.consul.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
@@ -28,6 +29,7 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         *unknown_services(naming, settings),
         *unusable_names(naming, settings),
         *unusable_entries(naming, settings),
+        *unusable_gateways(settings),
         *shared_namespace(settings),
         *outdated_envoys(naming, settings, update),
         *unusable_cas(settings, _signed_names(naming, settings), now),

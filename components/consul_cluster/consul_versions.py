@@ -7,6 +7,9 @@ import re
 
 from consul_cluster.image_references import tag_version
 
+CERTIFICATE_FILES = (1, 19)
+"""The first version of Consul whose API gateways read certificates from files."""
+
 MAINTAINED = (2, 1)
 """The oldest version that has the fixes of all advisories in docs/security.md."""
 

@@ -37,7 +37,7 @@ LOGOUT = "logout"
 
 GATEWAY = "gateway"
 PEER_WATCH = "peer-watch"
-"""The roles of the mesh gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
+"""The roles of a gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
 
 SYNC = "sync"
 """The role of the pod that registers Services and external services, which has an ACL token like an agent."""

@@ -125,10 +125,9 @@ class Naming:
         """Return the name of the CronJob that tests the last snapshot, and of its ServiceAccount and NetworkPolicy."""
         return f"{self.name}-snapshot-test"
 
-    @property
-    def gateway(self) -> str:
-        """Return the name of the mesh gateway's Deployment and ServiceAccount."""
-        return f"{self.name}-mesh-gateway"
+    def gateway(self, gateway: str) -> str:
+        """Return the name of a gateway's Deployment, ServiceAccount and Service."""
+        return f"{self.name}-{gateway}-gateway"
 
     @property
     def peer_watch(self) -> str:
@@ -171,7 +170,7 @@ class Naming:
             self.acl: settings.acl_enabled,
             self.snapshot: settings.snapshot_schedule,
             self.snapshot_test: settings.snapshot_schedule,
-            self.gateway: settings.has_mesh_gateway,
+            **dict.fromkeys(map(self.gateway, settings.gateways), True),
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
             self.sync: settings.syncs,

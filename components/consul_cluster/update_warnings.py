@@ -7,6 +7,7 @@ from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import PROJECT
+from consul_cluster.mesh.gateways import missing_secret_warnings
 from consul_cluster.mesh.intention_warnings import unknown_service_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
@@ -33,6 +34,7 @@ def warnings(
             f"an alert about their age would fire. Set {hours + 1} or more"
         )
     yield from unknown_service_warnings(settings)
+    yield from missing_secret_warnings(settings)
     if update.left_mesh:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there. "

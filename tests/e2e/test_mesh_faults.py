@@ -1,6 +1,5 @@
 """No call through the mesh fails during a fault or a change, and Envoy gets updates afterwards: docs/faults.md."""
 
-import json
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
@@ -22,7 +21,8 @@ from tests.support.mesh import (
     roll_out,
     with_mesh,
 )
-from tests.support.operations import consul_cluster, rotate
+from tests.support.mesh_changes import clients_restarted, mesh_ca_rotated, rotated
+from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
 from tools import toolchain
@@ -107,30 +107,6 @@ def sidecar_killed(cluster: LocalKubernetes, pod: str, prefix: str) -> None:
 def registration_killed(scene: Scene) -> None:
     for pod in ("caller", healthy_proxies(scene.consul, "store")[0]):
         sidecar_killed(scene.cluster, pod, "consul-register")
-
-
-def clients_restarted(scene: Scene) -> None:
-    kind = scene.settings.get("clientKind", "StatefulSet")
-    scene.consul.kubectl("rollout", "restart", f"{kind}/consul-client")
-    scene.consul.kubectl("rollout", "status", f"{kind}/consul-client", timeout=300)
-
-
-def rotated(key: str) -> Callable[[Scene], None]:
-    def cause(scene: Scene) -> None:
-        consul_cluster(scene.stack, *rotate(scene.stack, key))
-        scene.stack.read_settings()
-
-    return cause
-
-
-def mesh_ca_rotated(scene: Scene) -> None:
-    """Give Consul's own CA another key, which signs the certificates of the next pods."""
-    roots = ("consul-0", "curl", "--silent", "--fail", "127.0.0.1:8500/v1/connect/ca/roots")
-    old = json.loads(scene.consul.run(*roots))["ActiveRootID"]
-    config = json.loads(scene.consul.consul("connect", "ca", "get-config"))
-    config["Config"] |= {"PrivateKeyType": "ec", "PrivateKeyBits": 384}
-    scene.consul.consul("connect", "ca", "set-config", "-config-file=/dev/stdin", stdin=json.dumps(config))
-    wait_for("another root", lambda: json.loads(scene.consul.run(*roots))["ActiveRootID"] != old)
 
 
 def restored(scene: Scene) -> None:

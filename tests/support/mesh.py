@@ -28,7 +28,7 @@ _ALL_STORES = f"--selector=app in ({','.join(STORES.values())})"
 _CALL = """
     echo $$ >>/tmp/callers
     exec curl --silent --rate 10/s --max-time 10 --write-out '%{stderr}%{remote_port} %{http_code} %{errormsg}\\n' \
-        "127.0.0.1:$0/health?[1-1000000]" >/dev/null 2>"/tmp/calls-$0"
+        --insecure "$1:$0/health?[1-1000000]" >/dev/null 2>"/tmp/calls-$0"
 """
 
 
@@ -56,6 +56,12 @@ def entries_of(page: str) -> list[dict[str, Any]]:
         "consul-cluster:configEntries:(.*?)```", (PROJECT_DIR / "docs" / page).read_text(), re.DOTALL
     )
     return yaml.safe_load(example)
+
+
+def settings_of(page: str) -> dict[str, Any]:
+    """Return the settings in the first example on a page of the manual."""
+    example = re.findall("```yaml(.*?)```", (PROJECT_DIR / "docs" / page).read_text(), re.DOTALL)[0]
+    return {key.partition(":")[2]: value for key, value in yaml.safe_load(example).items()}
 
 
 def healthy_proxies(consul: Consul, service: str) -> list[str]:
@@ -115,25 +121,26 @@ def running_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
 
 
 @contextmanager
-def no_call_fails(namespace: Consul) -> Generator[None]:
-    """Let `caller` call each store 10 times a second in the block."""
+def no_call_fails(namespace: Consul, hosts: dict[int, str] | None = None) -> Generator[None]:
+    """Let `caller` call each store, or each host at its port, 10 times a second in the block."""
+    hosts = hosts or dict.fromkeys(STORES, "127.0.0.1")
 
     def answers() -> Counter[str]:
-        files = (namespace.run("caller", "cat", f"/tmp/calls-{port}") for port in STORES)  # noqa: S108
+        files = (namespace.run("caller", "cat", f"/tmp/calls-{port}") for port in hosts)  # noqa: S108
         return Counter(line.strip() for file in files for line in file.split("\n")[:-1])
 
     namespace.run("caller", "sh", "-c", "rm -f /tmp/call*")
-    for port in STORES:
-        namespace.run("caller", "sh", "-c", 'sh -c "$0" "$1" >/dev/null 2>&1 &', _CALL, str(port))
+    for port, host in hosts.items():
+        namespace.run("caller", "sh", "-c", 'sh -c "$0" "$@" >/dev/null 2>&1 &', _CALL, str(port), host)
     try:
-        wait_for("first calls", lambda: len(answers()) >= len(STORES))
+        wait_for("first calls", lambda: len(answers()) >= len(hosts))
         yield
         made = answers().total()
         wait_for("last calls", lambda: answers().total() > made + 20)
     finally:
         namespace.run("caller", "sh", "-c", "kill $(cat /tmp/callers)")
     print(found := answers())
-    assert found.keys() == {f"{port} 200" for port in STORES}, found
+    assert found.keys() == {f"{port} 200" for port in hosts}, found
     assert {*refusals(namespace, "caller").values()} == {0}
 
 

@@ -10,7 +10,7 @@ from pulumi_kubernetes.core.v1 import (
     VolumeMountArgsDict,
 )
 
-from consul_cluster.agents.token_secrets import TOKEN_FILES, Acl
+from consul_cluster.agents.token_secrets import Acl, token_file
 from consul_cluster.consul.agent_config import (
     ACL_DIR,
     CA_CERTIFICATE,
@@ -58,7 +58,7 @@ def token_volumes(acl: Acl | None, role: str, *keys: str) -> list[VolumeArgsDict
     if acl is None:
         return []
     items: list[KeyToPathArgsDict] = [
-        {"key": TOKEN_FILES[role], "path": _TOKEN},
+        {"key": token_file(role), "path": _TOKEN},
         *({"key": key, "path": key} for key in keys),
     ]
     secret: SecretVolumeSourceArgsDict = {

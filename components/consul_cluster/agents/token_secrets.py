@@ -17,8 +17,8 @@ from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys
 
-# Keys of the agents' Secret, in addition to SERVER_ACL, CLIENT_ACL and MANAGEMENT_TOKEN.
-TOKEN_FILES = {role: f"{role}-token" for role in (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC)}
+# The beginnings of the names of the tokens that are keys of the agents' Secret.
+_MOUNTED = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC)
 
 # Key of the ACL Job's ConfigMap, in addition to one key for each policy.
 REVOKED = "revoked"
@@ -44,6 +44,11 @@ class Acl:
         """Return the secret IDs of the tokens in use by token name, as a secret output."""
         tokens = self.tokens.items()
         return self.seeds.apply(lambda seeds: {name: token.current_secret_id(seeds) for name, token in tokens})
+
+
+def token_file(name: str) -> str:
+    """Return the key of a token in the agents' Secret."""
+    return f"{name}-token"
 
 
 def declared_accessors(tokens: Mapping[str, Token], keys: Keys) -> pulumi.Output[list[str]]:
@@ -105,7 +110,7 @@ def fill_tokens(
         SERVER_ACL: acl_file(SERVER),
         CLIENT_ACL: acl_file(CLIENT),
         MANAGEMENT_TOKEN: token(MANAGEMENT),
-        **{file: token(name) for name, file in TOKEN_FILES.items() if name in acl.tokens},
+        **{token_file(name): token(name) for name in acl.tokens if name.startswith(_MOUNTED)},
     }
     return [fill_secret(cluster.naming.agent_acl, cluster, known_after(after, acl.agents), files, opts)]
 

@@ -22,6 +22,7 @@ from consul_cluster.catalog.annotation_rules import (
 from consul_cluster.catalog.containers import as_json, running_containers
 from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.identity import ENVOY
+from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 
 
 def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:
@@ -36,8 +37,6 @@ _WORKLOADS = [
 
 _ANNOTATIONS = "object.metadata.?annotations.orValue({})"
 _JOINS_MESH = joins_mesh(_ANNOTATIONS)
-
-_FIRST_UNPRIVILEGED_PORT = "net.ipv4.ip_unprivileged_port_start"
 
 
 def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
@@ -71,8 +70,9 @@ def _usual_names(cluster_domain: str) -> list[str]:
     names = f"({namespace} == request.namespace ? [item[0]] : []) + {qualified}"
     alias = _add("'/spec/hostAliases/-'", f"{{'ip': dyn('127.0.1.' + string(index + 1)), 'hostnames': dyn({names})}}")
     low = f"{named}.exists(item, int(item[size(item) - 1]) < 1024)"
-    own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{_FIRST_UNPRIVILEGED_PORT}')"
-    sysctl = _add("'/spec/securityContext/sysctls/-'", _literal({"name": _FIRST_UNPRIVILEGED_PORT, "value": "0"}))
+    name = FIRST_UNPRIVILEGED_PORT["name"]
+    own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{name}')"
+    sysctl = _add("'/spec/securityContext/sysctls/-'", _literal(FIRST_UNPRIVILEGED_PORT))
     return [
         f"{named} == [] ? [] : {_create('spec', 'hostAliases', '[]')} + {named}.transformList(index, item, {alias})",
         f"{own} || !{low} ? [] : {_create('spec.securityContext', 'sysctls', '[]')} + [{sysctl}]",

@@ -14,6 +14,7 @@ from typing import Any
 from consul_cluster.identity import AGENT, CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT, SYNC
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.settings.generations import generation_name
 
 DESCRIPTION_PREFIX = "consul-cluster "
@@ -30,9 +31,6 @@ RECOVERY = "recovery"
 
 GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
-
-GATEWAY_SERVICE = "mesh_gateway"
-"""The service of the mesh gateway. No pod can log in for a name with an underscore."""
 
 _POLICY_PREFIX = "consul-cluster-"
 
@@ -123,10 +121,7 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
         yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {_READ}')
-    if settings.has_mesh_gateway:
-        # https://developer.hashicorp.com/consul/docs/secure/acl/token/mesh-gateway
-        own = f'service "{GATEWAY_SERVICE}" {{ policy = "write" }}\n'
-        yield Token(GATEWAY, agents, f'{_READ_CATALOG}{own}mesh = "write"\npeering = "read"\n')
+    yield from (Token(gateway_token(name), agents, _gateway_rules(name, settings)) for name in settings.gateways)
     if settings.watches_peers:
         # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
@@ -138,6 +133,22 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'
         yield Token(outside_token(agent), settings.service_keys, f"{_READ_CATALOG}{own}")
+
+
+def gateway_token(gateway: str) -> str:
+    """Return the name of a gateway's token."""
+    return GATEWAY if gateway == MESH_GATEWAY else f"{GATEWAY}-{gateway}"
+
+
+def _gateway_rules(gateway: str, settings: Settings) -> str:
+    """Return the least that a gateway needs: https://developer.hashicorp.com/consul/docs/secure/acl/token."""
+    # The terminating gateway presents the certificates of its services.
+    linked = settings.terminating_gateway if gateway == TERMINATING_GATEWAY else ()
+    own = "".join(f'service "{name}" {{ policy = "write" }}\n' for name in (gateway_service(gateway), *linked))
+    if linked:
+        return f"node_prefix {_READ}{own}"
+    mesh = 'mesh = "write"\npeering = "read"\n' if gateway == MESH_GATEWAY else 'mesh = "read"\n'
+    return f"{_READ_CATALOG}{own}{mesh}"
 
 
 def outside_token(agent: str) -> str:

@@ -5,9 +5,11 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple, cast
 
+from consul_cluster.consul.gateway_entries import ConfigEntry, gateway_entries, routed_calls
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings.gateway_settings import gateway_service
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.mesh_rule_settings import (
     ANY_SERVICE,
@@ -22,8 +24,6 @@ from consul_cluster.settings.mesh_rule_settings import (
 )
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
-
-ConfigEntry = dict[str, Any]
 
 MARK = {"managed-by": PROJECT}
 """The Meta of the stack's entries and peerings. The Job changes and deletes only those that have it."""
@@ -52,13 +52,15 @@ class Mention(NamedTuple):
 
 def mesh_entries(settings: Settings) -> list[ConfigEntry]:
     """Return the stack's config entries with their mark, each kind after those on which it may depend."""
-    entries = [*settings.config_entries]
+    entries = [*settings.config_entries, *gateway_entries(settings)]
     entries += [
         {"Kind": INTENTIONS, "Name": name, "Sources": [*map(_source, sorted(sources))]}
         for name, sources in settings.intentions.items()
         # Consul refuses an entry without sources.
         if sources
     ]
+    for gateway, service in sorted(routed_calls(settings)):
+        entries.append(_with_source(_take(entries, INTENTIONS, service), gateway))
     if settings.mesh_access_logs:
         defaults = _take(entries, PROXY_DEFAULTS, ONLY_NAMES[PROXY_DEFAULTS])
         enabled = key_in(value_in(defaults, "AccessLogs") or {}, "Enabled")
@@ -82,6 +84,19 @@ def failover_targets(settings: Settings) -> dict[str, dict[str, Any]]:
 def _source(caller: str) -> dict[str, str]:
     peer, _, name = caller.rpartition("/")
     return {"Name": name, "Action": "allow"} | ({"Peer": peer} if peer else {})
+
+
+def _with_source(entry: ConfigEntry, caller: str) -> ConfigEntry:
+    """Return intentions that allow a caller, unless they already say what it may do."""
+    sources = _sources(entry)
+    if any(value_in(each, "Name") == caller and not value_in(each, "Peer") for each in sources):
+        return entry
+    return entry | {key_in(entry, "Sources"): [*sources, _source(caller)]}
+
+
+def _sources(entry: ConfigEntry) -> list[Any]:
+    listed = value_in(entry, "Sources")
+    return cast("list[Any]", listed) if isinstance(listed, list) else []
 
 
 def _take(entries: list[ConfigEntry], kind: str, name: str) -> ConfigEntry:
@@ -124,15 +139,16 @@ def _mentions(settings: Settings) -> Iterator[Mention]:
         if entry["Kind"] != INTENTIONS:
             continue
         yield Mention(entry["Name"], "config_entries", f"[{index}].Name")
-        listed = value_in(entry, "Sources")
-        for number, source in enumerate(cast("list[Any]", listed) if isinstance(listed, list) else []):
+        for number, source in enumerate(_sources(entry)):
             if (name := value_in(source, "Name")) and not value_in(source, "Peer"):
                 yield Mention(str(name), "config_entries", f"[{index}].{key_in(entry, 'Sources')}[{number}]")
 
 
 def listed_services(settings: Settings) -> set[str]:
-    """Return the services that have a token or a login of their own."""
-    return {*(entry.partition("/")[0] for entry in settings.service_tokens), *settings.login_services}
+    """Return the services that have a token or a login of their own, or that a gateway calls for."""
+    tokens = (entry.partition("/")[0] for entry in settings.service_tokens)
+    gateways = map(gateway_service, settings.api_gateways)
+    return {*tokens, *settings.login_services, *gateways, *settings.terminating_gateway}
 
 
 def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
@@ -149,6 +165,8 @@ def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
 
 def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
     """Return why no service in the mesh can have a name, and what to do; or an empty string."""
+    if (gateway := service.removesuffix(gateway_service(""))) != service:
+        return "" if service in listed else f"apiGateways has no {gateway}: add it there, or remove it here"
     if not re.fullmatch(LABEL, service):
         return f'no service has such a name; allowed: {LABEL_ALLOWED}; or "*" for all'
     if service.endswith(_PROXY):

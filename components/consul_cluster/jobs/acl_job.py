@@ -20,6 +20,7 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
+from consul_cluster.consul.gateway_entries import known_kinds
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
 from consul_cluster.consul.prepared_queries import QUERIES_FILE
 from consul_cluster.engine.order import known_after
@@ -29,7 +30,6 @@ from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_
 from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.kubernetes.scripts import in_sequence
 from consul_cluster.settings import Settings
-from consul_cluster.settings.mesh_rule_settings import KINDS
 from consul_cluster.trust.fingerprint import fingerprint
 
 # Servers with expired certificates answer no call, so wait until they have reloaded, and two minutes more.
@@ -39,11 +39,11 @@ _MINUTES = RELOAD_MINUTES + 2
 _ENTRIES_SECONDS = 60
 
 
-def entries_environment(settings: Settings) -> dict[str, str]:
-    """Return the variables of apply_entries.sh and apply_peers.sh."""
+def entries_environment(settings: Settings, running_image: str = "") -> dict[str, str]:
+    """Return the variables of apply_entries.sh and apply_peers.sh. The Job runs before an upgrade of the servers."""
     return {
         "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
-        "ENTRY_KINDS": ",".join(KINDS),
+        "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image or settings.image)),
         "ENTRY_MARK": MARK_TEXT,
         "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
         "REFUSED": str(ENTRIES_REFUSED),
@@ -84,7 +84,7 @@ def create_acl_job(
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         "SYNC_NODE": cluster.naming.sync,
-        **entries_environment(settings),
+        **entries_environment(settings, cluster.update.confirmed.get("image", "")),
     }
     programs = [
         "apply_acls.sh",

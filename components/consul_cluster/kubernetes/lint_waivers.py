@@ -32,15 +32,11 @@ PROBE_WAIVER = LIVENESS_WAIVER | {"checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 
 
 def gateway_waivers(settings: Settings) -> dict[str, str]:
-    """Return the annotations for the mesh gateway's Deployment."""
-    common = waivers(settings)
-    reasons = {
-        "container-ephemeral-storage-request-and-limit": "its containers can write only to a volume in memory",
-        "pod-probes-identical": "both probes ask only whether Envoy answers, so no other fault restarts it",
-    }
+    """Return the annotations for a gateway's Deployment."""
+    common, check = waivers(settings), "container-ephemeral-storage-request-and-limit"
     return common | {
-        "kube-score/ignore": ",".join([common["kube-score/ignore"], *reasons]),
-        **{f"reason.kube-score/{check}": reason for check, reason in reasons.items()},
+        "kube-score/ignore": f"{common['kube-score/ignore']},{check}",
+        f"reason.kube-score/{check}": "its containers can write only to a volume in memory",
     }
 
 

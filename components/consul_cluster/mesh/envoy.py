@@ -88,10 +88,15 @@ def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
     )
 
 
-def envoy_command(role: str) -> list[str]:
+def envoy_bootstrap() -> dict[str, Any]:
+    """Return the template of the bootstrap of an application's Envoy."""
+    return yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text())
+
+
+def envoy_command(role: str, bootstrap: dict[str, Any] | None = None) -> list[str]:
     """Return the command that registers a proxy and writes its files, with the role `mesh` or `gateway`."""
-    bootstrap = json.dumps(yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text()), separators=(",", ":"))
-    return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), bootstrap)
+    template = json.dumps(bootstrap or envoy_bootstrap(), separators=(",", ":"))
+    return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), template)
 
 
 def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:

@@ -17,6 +17,7 @@ from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import Peers, in_namespaces, scrapers, tcp
 from consul_cluster.settings import Settings
+from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 
 
 def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkPolicy]:
@@ -44,8 +45,8 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
     (home,) = in_namespaces([naming.namespace])
     watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}, *scrapers(settings)]
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
-    if settings.has_mesh_gateway:
-        callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway)}})
+    for gateway in (name for name in settings.gateways if name != TERMINATING_GATEWAY):
+        callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway(gateway))}})
     return {
         "pod_selector": {"match_labels": LABELS},
         "policy_types": ["Ingress"],

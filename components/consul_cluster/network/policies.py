@@ -30,6 +30,8 @@ from consul_cluster.consul.agent_config import (
 from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, NAME_LABEL, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
+from consul_cluster.settings.catalog_settings import host_and_port
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, is_ip
 
 Peers = list[NetworkPolicyPeerArgsDict]
 Ports = list[NetworkPolicyPortArgsDict]
@@ -138,6 +140,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # The official chart's controllers and gateways use no client.
     yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
     yield from _peer_connections(naming, settings)
+    yield from _gateway_connections(naming, settings)
     logout = jobs.get(naming.logout, [])
     yield logout, servers, tcp(HTTPS_PORT)
     yield logout, _ANYBODY, _KUBERNETES_API
@@ -148,8 +151,8 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
-    """Yield the connections of the servers with those of peers, of the mesh gateway, and of the pod that watches."""
-    servers, clients = _pods(naming.labels(SERVER)), _pods(naming.labels(CLIENT))
+    """Yield the connections of the servers with those of peers, and of the pod that watches."""
+    servers = _pods(naming.labels(SERVER))
     (any_servers,) = _pods({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
     peers = settings.peers.values()
     near: Peers = [{**each, **any_servers} for each in in_namespaces(peer.namespace for peer in peers)]
@@ -159,15 +162,42 @@ def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield servers, remote, tcp(GRPC_TLS_PORT)
     if settings.watches_peers:
         yield _pods(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
-    if settings.has_mesh_gateway:
-        gateway = _pods(naming.workload_labels(naming.gateway))
+
+
+def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    """Yield the connections of the gateways."""
+    pods = {name: _pods(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
+    clients, mesh = _pods(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
+    for gateway in pods.values():
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
-        yield clients, gateway, tcp(MESH_PORT, STATUS_PORT)
-        yield gateway, in_namespaces(settings.mesh_namespaces), tcp(MESH_PORT)
-        for peer in (peer for peer in peers if peer.exports):
-            # This stack does not know the namespaces of a peer's mesh.
-            yield in_addresses(peer.addresses) or [{"namespace_selector": {}}], gateway, tcp(MESH_PORT)
-        yield scrapers(settings), gateway, tcp(STATUS_PORT)
+        yield clients + scrapers(settings), gateway, tcp(STATUS_PORT)
+    for_peers, terminating = pods.get(MESH_GATEWAY, []), pods.get(TERMINATING_GATEWAY, [])
+    yield for_peers, mesh + terminating, tcp(MESH_PORT)
+    if settings.mesh_gateway_address:
+        # The Service admits only the peers, and its calls come from nodes. The clients check it.
+        yield _ANYBODY, for_peers, tcp(MESH_PORT)
+        yield clients, for_peers, tcp(MESH_PORT)
+    for peer in settings.peers.values():
+        # This stack does not know the namespaces of a peer's mesh.
+        remote: Peers = in_addresses(peer.addresses) or [{"namespace_selector": {}}]
+        yield remote, for_peers if peer.exports else [], tcp(MESH_PORT)
+        yield [each for name in settings.api_gateways for each in pods[name]], remote, tcp(MESH_PORT)
+    for name, gateway in settings.api_gateways.items():
+        yield _ANYBODY, pods[name], tcp(*(listener.port for listener in gateway.listeners))
+        yield pods[name], mesh + terminating, tcp(MESH_PORT)
+    yield mesh, terminating, tcp(MESH_PORT)
+    yield from ((terminating, *target) for target in _linked_targets(settings))
+
+
+def _linked_targets(settings: Settings) -> Iterator[tuple[Peers, Ports]]:
+    """Yield where the services of the terminating gateway may be."""
+    linked, external = settings.terminating_gateway, settings.external_services
+    for host, port in (host_and_port(address) for service in linked for address in external.get(service, ())):
+        # A NetworkPolicy knows no host names.
+        yield in_addresses([host]) if is_ip(host) else _ANYBODY, tcp(port)
+    if linked.keys() - external:
+        machines = in_addresses([*settings.outside_agents.values(), *settings.check_addresses])
+        yield in_namespaces(settings.client_namespaces) + machines, []
 
 
 def scrapers(settings: Settings) -> Peers:

@@ -9,13 +9,21 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import DNS_PORT, GRPC_TLS_PORT, HTTPS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
+from consul_cluster.consul.agent_config import (
+    DNS_PORT,
+    GRPC_TLS_PORT,
+    HTTPS_PORT,
+    MESH_PORT,
+    SERF_LAN_PORT,
+    SERVER_RPC_PORT,
+)
 from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.naming import Naming
 from consul_cluster.settings import ObjectMetadata, Problem, Settings
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, is_ip
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -114,6 +122,38 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
     return Services(servers, clients, by_server, by_client, client_api, _create_load_balanced(cluster, opts), ui, dns)
 
 
+def create_gateway_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> dict[str, Service]:
+    """Create the Services in front of gateways. The update waits only for an IP address that a setting asks for."""
+    services: dict[str, Service] = {}
+    for gateway, spec in _gateway_specs(cluster.settings).items():
+        name, address = cluster.naming.gateway(gateway), spec.get("load_balancer_ip")
+        metadata = _metadata(cluster, name, annotations=has_address(str(address)) if address else SKIP_AWAIT)
+        spec["selector"] = cluster.naming.workload_labels(name)
+        services[gateway] = Service(name, metadata=metadata, spec=spec, opts=opts)
+    return services
+
+
+def _gateway_specs(settings: Settings) -> dict[str, ServiceSpecArgsDict]:
+    """Return the spec of the Service of each gateway that has one, without a selector."""
+    specs: dict[str, ServiceSpecArgsDict] = {
+        name: {
+            "type": gateway.service_type,
+            "ports": [{"name": f"port-{each.port}", "port": each.port} for each in gateway.listeners],
+        }
+        for name, gateway in settings.api_gateways.items()
+    }
+    if address := settings.mesh_gateway_address:
+        callers = {each for peer in settings.peers.values() if peer.exports for each in peer.addresses}
+        specs[MESH_GATEWAY] = {
+            "type": "LoadBalancer",
+            "load_balancer_source_ranges": sorted(callers),
+            "ports": [{"name": "mesh", "port": MESH_PORT}],
+        }
+        if is_ip(address):
+            specs[MESH_GATEWAY]["load_balancer_ip"] = address
+    return specs
+
+
 def dns_host(service: ServiceSpec) -> str:
     """Return the DNS Service's address. Kubernetes assigns it, so it is unknown in the preview of a new cluster."""
     return service.cluster_ip or "(assigned by Kubernetes)"
@@ -127,6 +167,7 @@ def unknown_services(naming: Naming, settings: Settings) -> Iterator[Problem]:
         *servers,
         *(map(_load_balancer, servers) if settings.server_addresses else ()),
         *_stable_clients(naming, settings),
+        *map(naming.gateway, _gateway_specs(settings)),
     ]
     if unknown := [name for name in settings.service_metadata if name not in names]:
         reason = f"the cluster has no such Service; it has {', '.join(names)}"

@@ -19,6 +19,7 @@ from consul_cluster.settings.catalog_settings import CatalogSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings, hides_other_names
 from consul_cluster.settings.consul_settings import ConsulSettings
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, GatewaySettings
 from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
 from consul_cluster.settings.kubernetes_syntax import is_service_name
@@ -54,6 +55,7 @@ class Settings(
     IngressSettings,
     PeerSettings,
     NetworkSettings,
+    GatewaySettings,
     MeshRuleSettings,
     MeshSettings,
     CatalogSettings,
@@ -80,6 +82,12 @@ class Settings(
         return bool(self.mesh_namespaces and self.exports)
 
     @property
+    def gateways(self) -> list[str]:
+        """Return the names of all gateways."""
+        single = {MESH_GATEWAY: self.has_mesh_gateway, TERMINATING_GATEWAY: self.terminating_gateway}
+        return [*(name for name, wanted in single.items() if wanted), *self.api_gateways]
+
+    @property
     def watches_peers(self) -> bool:
         """Return whether a pod looks for silent peers: for the alert, or to withdraw their instances."""
         return bool(self.peers) and (self.peer_silence_seconds > 0 or self.monitoring != "none")
@@ -87,7 +95,7 @@ class Settings(
     @property
     def envoy_namespaces(self) -> list[str]:
         """Return the namespaces in which Envoys run."""
-        return [*self.mesh_namespaces, *([self.namespace] if self.has_mesh_gateway else [])]
+        return [*self.mesh_namespaces, *([self.namespace] if self.gateways else [])]
 
     @property
     def closes_connect_api(self) -> bool:

@@ -31,14 +31,14 @@ def host_and_port(address: str) -> tuple[str, int]:
 
 
 _Address = Annotated[Host, only(lambda address: bool(host_and_port(address)))]
-_Service = Annotated[
+ServiceName = Annotated[
     Label,
     only(
         lambda name: name != AGENT and not name.endswith("-sidecar-proxy"),
         f"a service other than {AGENT} and NAME-sidecar-proxy",
     ),
 ]
-ExternalServices = dict[_Service, Annotated[tuple[_Address, ...], Field(min_length=1), distinct()]]
+ExternalServices = dict[ServiceName, Annotated[tuple[_Address, ...], Field(min_length=1), distinct()]]
 
 
 class CatalogSettings(Topic):

@@ -18,6 +18,7 @@ INTENTIONS = "service-intentions"
 PROXY_DEFAULTS = "proxy-defaults"
 RESOLVER = "service-resolver"
 EXPORTS = "exported-services"
+CERTIFICATE = "file-system-certificate"
 ANY_SERVICE = "*"
 
 SERVICE_KINDS = ("service-defaults", RESOLVER, "service-splitter", "service-router")
@@ -25,7 +26,7 @@ SERVICE_KINDS = ("service-defaults", RESOLVER, "service-splitter", "service-rout
 
 KINDS = (
     *("mesh", PROXY_DEFAULTS, "jwt-provider", *SERVICE_KINDS, INTENTIONS),
-    *("ingress-gateway", "terminating-gateway", EXPORTS),
+    *("ingress-gateway", "terminating-gateway", CERTIFICATE, "api-gateway", "http-route", "tcp-route", EXPORTS),
 )
 """The kinds of config entries that a stack may have. An entry can depend on the kinds before its own."""
 
@@ -102,7 +103,8 @@ def _different(entries: tuple[dict[str, Any], ...]) -> tuple[dict[str, Any], ...
 
 
 ServiceOrAll = Annotated[Word, matching(_SERVICE, _SERVICE_ALLOWED)]
-_Caller = Annotated[Word, matching(f"({LABEL}/)?({_SERVICE})", f"{_SERVICE_ALLOWED}; PEER/SERVICE for that of a peer")]
+_CALLER_ALLOWED = f"{_SERVICE_ALLOWED}; PEER/SERVICE for that of a peer; NAME_gateway for an API gateway"
+_Caller = Annotated[Word, matching(rf"({LABEL}/)?({LABEL}(_gateway)?|\*)", _CALLER_ALLOWED)]
 Intentions = dict[ServiceOrAll, Annotated[tuple[_Caller, ...], distinct()]]
 ConfigEntries = Annotated[tuple[Annotated[dict[str, Any], AfterValidator(_entry)], ...], AfterValidator(_different)]
 

@@ -226,7 +226,8 @@ write_envoy_files() {
     [ ca.yaml -nt ca.pem ] || publish ca
     [ "$envoy_node" != "$node" ] || return 0
     # Give the client time to collect a new proxy's configuration. A running Envoy would delete the listeners that a partial one lacks.
-    [ ! -e envoy.yaml ] || pause 1
+    # That of a gateway has more parts, which arrive one after the other.
+    [ ! -e envoy.yaml ] || if [ "$role" = gateway ]; then pause 3; else pause 1; fi
     # $client may be the address of several clients. The filter leaves out the node's services.
     call_client GET "catalog/node/$node?stale&filter=ID==%22%22" && holds "$(cat answer)" '.Node != null' || return 0
     publish xds && publish client && publish envoy && envoy_node=$node

@@ -29,7 +29,7 @@ read_entries() {
     call "config/{$ENTRY_KINDS}" --fail-early >live 2>error || { head -n 1 error; return 1; }
     jq --raw-output '.[] | "write copy \(.)"' live >copies &&
         jq --raw-output '.[] | (.Name // "mesh" | ascii_downcase) as $name
-            | if any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK) and ($name | test("\\A[-a-z0-9*]+\\z"))
+            | if any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK) and ($name | test("\\A[-_a-z0-9*]+\\z"))
               then "own \(.Kind)/\($name)" else "foreign \(.Kind)/\($name | gsub("\n"; " "))" end' live >listed || return
     sed -n 's/^own //p' listed >own
     sed -n 's/^foreign //p' listed >foreign

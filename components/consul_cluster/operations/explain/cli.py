@@ -8,6 +8,7 @@ import typer
 
 from consul_cluster.operations.explain.facts import gather
 from consul_cluster.operations.explain.findings import as_lines, findings, up_to_failure
+from consul_cluster.operations.explain.gateway_steps import gateway_steps
 from consul_cluster.operations.explain.services import service_steps
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.recorded_clusters import cluster_of
@@ -23,7 +24,9 @@ def explain(
     pod: Annotated[
         str,
         typer.Argument(
-            help="The application's pod, or NAMESPACE/service/NAME.", metavar="NAMESPACE/POD", show_default=False
+            help="The application's pod; NAMESPACE/service/NAME for a Service; or NAME_gateway.",
+            metavar="NAMESPACE/POD",
+            show_default=False,
         ),
     ],
     upstream: Annotated[
@@ -33,7 +36,7 @@ def explain(
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
-    """Say why a pod or a Service is not found in Consul, or why its calls to UPSTREAM fail.
+    """Say why a pod or a Service is not found in Consul, or why the calls of a pod or a gateway fail.
 
     The command prints a line for each step up to the first that fails, and what to do. It changes nothing.
     Exit codes: 0 if no step fails, 3 if one does, 1 if the command could not look.
@@ -42,21 +45,27 @@ def explain(
     place = re.fullmatch(
         f"({LABEL})/(?:pods?/|(?P<service>services?/|svc/))?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip()
     )
+    gateway = re.fullmatch(f"({LABEL})_gateway", pod.strip())
     called = re.fullmatch(rf"({LABEL})([.:]\S+)?", (upstream or "").strip().lower())
-    if not place:
-        raise typer.BadParameter(f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0")
+    if not place and not gateway:
+        raise typer.BadParameter(
+            f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0; a Service, such as "
+            "shop/service/cart; or a gateway, such as public_gateway"
+        )
     if upstream is not None and not called:
         raise typer.BadParameter(f"{upstream!r} cannot be used; allowed: the name of a service, such as db")
-    if called and place["service"]:
+    if called and place and place["service"]:
         raise typer.BadParameter(f"{upstream!r} cannot be used with a Service, which calls nobody: name a pod")
     with errors_presented():
         cluster = cluster_of(stack, component, namespace)
         server = replace(server_of(stack, cluster), timeout_seconds=_TIMEOUT_SECONDS)
-        subject = (server, cluster.settings, place[1], place["name"])
-        if place["service"]:
-            found = up_to_failure(service_steps(*subject))
+        service = called[1] if called else None
+        if not place:
+            found = up_to_failure(gateway_steps(server, cluster, pod.strip().removesuffix("_gateway"), service))
+        elif place["service"]:
+            found = up_to_failure(service_steps(server, cluster.settings, place[1], place["name"]))
         else:
-            found = findings(gather(*subject, called[1] if called else None))
+            found = findings(gather(server, cluster.settings, place[1], place["name"], service))
     print(*as_lines(found), sep="\n")
     if found[-1].remedy:
         raise typer.Exit(3)

@@ -63,23 +63,30 @@ def gather(server: Server, settings: Json, namespace: str, name: str, upstream: 
     if not found:
         raise OperationError(f"There is no pod {namespace}/{name}. List the pods: kubectl -n {namespace} get pods")
     pod, sidecar = json.loads(found), container_name(server.naming)
-    log, clusters = "", None
-    # Both fail if the container has not started.
+    log = ""
+    # This fails if the container has not started.
     with suppress(OperationError):
         log = kubectl("logs", name, f"--container={sidecar}", "--tail=1").strip()
-    if upstream and ENVOY in init_containers(pod):
-        with suppress(OperationError):
-            said = kubectl("exec", name, f"--container={sidecar}", "--", *_CURL_ENVOY, "envoy/clusters?format=json")
-            clusters = json.loads(said)["cluster_statuses"]
+    clusters = envoy_clusters(server, pod) if upstream and ENVOY in init_containers(pod) else None
     try:
         logins = _logins(server, namespace, name) if settings["aclEnabled"] else []
         service = logins[0] if logins else pod["spec"]["serviceAccountName"]
         own = quote(f'Service.ID == "{name}-{pod["metadata"]["uid"].partition("-")[0]}"')
         entries = server.call(f"health/service/{service}?stale&filter={own}")
-        called = _upstream(server, service, upstream, clusters) if upstream else None
+        called = upstream_of(server, service, upstream, clusters) if upstream else None
     except OperationError as error:
         raise OperationError(f"Consul does not answer: run consul-cluster status. {error}") from None
     return Facts(settings, pod, sidecar, log, service, logins, entries, called)
+
+
+def envoy_clusters(server: Server, pod: Json) -> Sequence[Json] | None:
+    """Return the clusters that a pod's Envoy knows; None if it does not answer."""
+    own, sidecar = pod["metadata"], f"--container={container_name(server.naming)}"
+    command = ["kubectl", "--namespace", own["namespace"], "exec", own["name"], sidecar, "--", *_CURL_ENVOY]
+    with suppress(OperationError):
+        said = run([*command, "envoy/clusters?format=json"], timeout_seconds=server.timeout_seconds)
+        return json.loads(said)["cluster_statuses"]
+    return None
 
 
 def init_containers(pod: Json) -> list[str]:
@@ -95,7 +102,8 @@ def _logins(server: Server, namespace: str, pod: str) -> list[str]:
     return json.loads(server.run(script, server.url("acl/tokens?stale"), f"{namespace}_", pod, program))
 
 
-def _upstream(server: Server, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
+def upstream_of(server: Server, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
+    """Return what is known about the calls of the service `source` to the service `name`."""
     targets = [*server.call(f"discovery-chain/{name}?stale")["Chain"]["Targets"].values()]
     services = sorted({target["Service"] for target in targets if not target.get("Peer")})
     intentions = {service: _intention(server, source, service) for service in services}

@@ -57,8 +57,8 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         direct = _is_outside_mesh(upstream) and upstream.name not in _addresses(facts.pod)
         if _is_meshed(facts.pod) and not direct:
             yield Finding("upstream", *_declared(facts, upstream))
-            yield Finding("intention", *_intention(facts, upstream))
-            yield Finding("endpoints", *_endpoints(facts, upstream))
+            yield Finding("intention", *allowed(facts.service, upstream))
+            yield Finding("endpoints", *endpoints(facts.pod, upstream))
         else:
             yield Finding("upstream", *_outside_mesh(upstream))
 
@@ -78,8 +78,9 @@ def _addresses(pod: Json) -> dict[str, str]:
     return addresses | {host.partition(".")[0]: f"{host}:{port}" for host, port in named}
 
 
-def _logs(facts: Facts, container: str) -> str:
-    return f"kubectl -n {facts.pod['metadata']['namespace']} logs {facts.pod['metadata']['name']} -c {container}"
+def logs(pod: Json, container: str) -> str:
+    """Return the command that prints the log of a pod's container."""
+    return f"kubectl -n {pod['metadata']['namespace']} logs {pod['metadata']['name']} -c {container}"
 
 
 def _annotation(facts: Facts) -> tuple[str, str]:
@@ -161,7 +162,7 @@ def _check(facts: Facts) -> tuple[str, str]:
     said = " ".join(check["Output"].split())[:200] or _last_line(facts)
     text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {said}"
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
-        return text, f"Run consul-cluster status, and read the sidecar's log: {_logs(facts, facts.sidecar)}"
+        return text, f"Run consul-cluster status, and read the sidecar's log: {logs(facts.pod, facts.sidecar)}"
     reach = (
         "listens at 127.0.0.1, and for a probe with a port of its own at the pod's address"
         if _is_meshed(facts.pod)
@@ -221,12 +222,13 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     return f"the application must call {upstream.name} at {address}", ""
 
 
-def _intention(facts: Facts, upstream: Upstream) -> tuple[str, str]:
+def allowed(caller: str, upstream: Upstream) -> tuple[str, str]:
+    """Return the text and the remedy of the step that judges the intentions for a caller."""
     texts: list[str] = []
     for service, intention in upstream.intentions.items():
         if intention is None:
-            remedy = f"Add {facts.service} to the list {service} of the setting intentions, and run pulumi up"
-            return f"no intention allows {facts.service} to call {service}", _doubt(upstream) + remedy
+            remedy = f"Add {caller} to the list {service} of the setting intentions, and run pulumi up"
+            return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":
             return f"{named} denies the call", "Change this intention: docs/intentions.md"
@@ -234,10 +236,11 @@ def _intention(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     return "; ".join(texts) or "the peer decides", ""
 
 
-def _endpoints(facts: Facts, upstream: Upstream) -> tuple[str, str]:
-    read_log = f"Read Envoy's log: {_logs(facts, ENVOY)}"
+def endpoints(pod: Json, upstream: Upstream) -> tuple[str, str]:
+    """Return the text and the remedy of the step that judges the instances that a pod's Envoy knows."""
+    read_log = f"Read Envoy's log: {logs(pod, ENVOY)}"
     if upstream.envoy_clusters is None:
-        return f"Envoy does not answer; the pod: {pod_state(facts.pod)}", read_log
+        return f"Envoy does not answer; the pod: {pod_state(pod)}", read_log
     clusters = [each for each in upstream.envoy_clusters if _leads_to(each["name"], upstream)]
     if not clusters:
         return f"Envoy has no configuration for {upstream.name}", f"{read_log}. Then run consul-cluster status"

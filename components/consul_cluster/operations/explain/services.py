@@ -24,6 +24,12 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
     yield Finding("instances", *_instances(server, namespace, name))
 
 
+def service_problems(server: Server) -> dict[str, str]:
+    """Return why Services cannot be registered, by NAMESPACE/NAME. Raises OperationError if the pod does not run."""
+    said = server.kubectl("exec", f"deployment/{server.naming.sync}", "--", "cat", PROBLEMS_FILE)
+    return dict(line.split(": ", 1) for line in said.splitlines())
+
+
 def _annotation(service: Json) -> tuple[str, str]:
     value = service["metadata"].get("annotations", {}).get(_ANNOTATION, "false").strip()
     if value.lower() == "false":
@@ -39,10 +45,7 @@ def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[st
     sync = f"deployment/{server.naming.sync}"
     if not server.kubectl("get", sync, "--output=jsonpath={.status.readyReplicas}"):
         return f"{sync} is not ready", f"Read its log: kubectl -n {server.naming.namespace} logs {sync}"
-    problems = dict(
-        line.split(": ", 1) for line in server.kubectl("exec", sync, "--", "cat", PROBLEMS_FILE).splitlines()
-    )
-    if problem := problems.get(f"{namespace}/{name}"):
+    if problem := service_problems(server).get(f"{namespace}/{name}"):
         return problem, "Correct the Service: docs/services.md. Until then, its instances stay as they are"
     return f"{sync} follows the Service", ""
 

@@ -5,12 +5,12 @@ from dataclasses import replace
 from typing import Any
 
 from consul_cluster.catalog.sidecar import container_name
-from consul_cluster.consul.acl_tokens import GATEWAY_SERVICE
 from consul_cluster.consul.agent_config import MESH_PORT
 from consul_cluster.identity import selector
 from consul_cluster.mesh.envoy import LABELS
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, gateway_service
 from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, EXPORTS, INTENTIONS
 
 # Print the arguments, each HOST:PORT, that accept no connection.
@@ -74,7 +74,10 @@ def _allowed_calls(there: Side) -> set[tuple[str, str]]:
 
 def _route_gaps(here: Side, there: Side) -> Iterator[str]:
     """Call the peer's gateways from a pod in the mesh. Raises OperationError if there is none."""
-    hosts = [each["Service"]["Address"] for each in there.server.call(f"health/service/{GATEWAY_SERVICE}?passing")]
+    healthy = there.server.call(f"health/service/{gateway_service(MESH_GATEWAY)}?passing")
+    public = there.cluster.settings.get("meshGatewayAddress")
+    hosts = dict.fromkeys(public or each["Service"]["Address"] for each in healthy)
+    way = "a route to them" if public else f"a route to these pods, or meshGatewayAddress in stack {there.stack}"
     gateways = [f"[{host}]:{MESH_PORT}" if ":" in host else f"{host}:{MESH_PORT}" for host in hosts]
     if not gateways:
         yield f"calls in the mesh cannot fail over: no gateway is healthy. Run consul-cluster status {there.stack}"
@@ -88,7 +91,7 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
             ).split():
                 yield (
                     f"calls in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} does "
-                    f"not reach the gateways {', '.join(unreached)}. It needs a route to these pods, its "
+                    f"not reach the gateways {', '.join(unreached)}. It needs {way}; its "
                     f"NetworkPolicies must allow the calls, and peers.{there.peer} of stack {there.stack} must cover "
                     "its address"
                 )

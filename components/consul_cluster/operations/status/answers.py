@@ -16,6 +16,8 @@ from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program
+from consul_cluster.operations.explain.services import service_problems
+from consul_cluster.operations.gateway_routes import refusal, routes_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
 from consul_cluster.operations.status.last_update import update_problem
@@ -24,6 +26,7 @@ from consul_cluster.operations.status.pod_problems import cannot_start, not_read
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
+from consul_cluster.settings.gateway_settings import gateway_service
 from consul_cluster.settings.generations import GOSSIP_KEYS
 
 # For Kubernetes' API, and for a pod that is not ready: Kubernetes tries for 30 s to reach a node that is gone.
@@ -134,7 +137,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    deployments = [name for name in (naming.gateway, naming.peer_watch, naming.sync) if name in cluster.deployments]
+    deployments = [name for name in cluster.deployments if name.endswith(("-gateway", naming.peer_watch, naming.sync))]
     workload_problems += not_ready(every_pod, deployments)
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
         update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
@@ -154,6 +157,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         keys = pool.submit(_findings, server, cluster, pods, "keys")
         tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
         peerings = peerings_of(server) if cluster.peers else None
+        workload_problems += [*_refused_routes(server, cluster), *_refused_services(server, cluster)]
         unready = _findings(server, cluster, pods, "servers")
         if unready is None:
             unready = ["The pre-flight check's look at the servers did not end: look again"]
@@ -180,6 +184,18 @@ def _refused_pods(server: Server, listed: Mapping[str, Mapping[str, Any]]) -> It
             failures = f"--field-selector=involvedObject.uid={job['metadata']['uid']},reason=FailedCreate"
             if events := server.objects("events", failures):
                 yield refused_pod(name, events)
+
+
+def _refused_routes(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    with suppress(OperationError):
+        for gateway in map(gateway_service, cluster.settings.get("apiGateways", ())):
+            yield from filter(None, map(refusal, routes_of(server, gateway)))
+
+
+def _refused_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    with suppress(OperationError):
+        for service, problem in service_problems(server).items() if cluster.settings.get("registerServices") else ():
+            yield f"The instances of the Service {service} are not up to date: {problem}"
 
 
 def _by_name(objects: Sequence[dict[str, Any]], kind: str) -> dict[str, dict[str, Any]]:

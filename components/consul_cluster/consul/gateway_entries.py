@@ -1,0 +1,141 @@
+"""The config entries of the gateways, and the settings with which one would not serve: docs/gateways.md. Pure."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
+from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
+from consul_cluster.image_references import tag_version
+from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings.catalog_settings import host_and_port
+from consul_cluster.settings.gateway_settings import (
+    TERMINATING_GATEWAY,
+    GatewayListener,
+    LinkedService,
+    gateway_service,
+)
+from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, value_in
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.validation_errors import as_path
+
+ConfigEntry = dict[str, Any]
+
+
+def secret_dir(user: int | str) -> str:
+    """Return where a gateway has the Secret of a port or a linked service. Its old pods have their own Secret there."""
+    return f"/consul/secrets/{user}"
+
+
+def known_kinds(*images: str) -> list[str]:
+    """Return the kinds of config entries that each image of Consul knows. An unknown version counts as new."""
+    old = any(() < tag_version(image) < CERTIFICATE_FILES for image in images)
+    return [kind for kind in KINDS if not old or kind != CERTIFICATE]
+
+
+def gateway_entries(settings: Settings) -> Iterator[ConfigEntry]:
+    """Yield the entries of all gateways, without intentions."""
+    for name, gateway in settings.api_gateways.items():
+        listeners = [_listener(name, listener) for listener in gateway.listeners]
+        yield {"Kind": "api-gateway", "Name": gateway_service(name), "Listeners": listeners}
+    for name, _, listener in settings.listeners():
+        yield from _routes(name, listener)
+        if listener.tls_secret:
+            files = {"Certificate": "tls.crt", "PrivateKey": "tls.key"}
+            paths = {key: f"{secret_dir(listener.port)}/{file}" for key, file in files.items()}
+            yield {**_certificate(name, listener), **paths}
+    if services := [_linked(name, link) for name, link in settings.terminating_gateway.items()]:
+        yield {"Kind": "terminating-gateway", "Name": gateway_service(TERMINATING_GATEWAY), "Services": services}
+
+
+def _linked(service: str, link: LinkedService) -> dict[str, str]:
+    tls = {"SNI": link.server_name, "CAFile": f"{secret_dir(service)}/ca.crt"}
+    return {"Name": service} | (tls if link.ca_secret else {})
+
+
+def _certificate(gateway: str, listener: GatewayListener) -> dict[str, str]:
+    return {"Kind": CERTIFICATE, "Name": f"{gateway}_{listener.port}"}
+
+
+def _listener(gateway: str, listener: GatewayListener) -> dict[str, Any]:
+    plain = {"Name": f"port-{listener.port}", "Port": listener.port, "Protocol": _protocol(listener)}
+    return plain | ({"TLS": {"Certificates": [_certificate(gateway, listener)]}} if listener.tls_secret else {})
+
+
+def _protocol(listener: GatewayListener) -> str:
+    return "tcp" if listener.service else "http"
+
+
+def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
+    """Yield a listener's TCP route, or an HTTP route for each host. A change of one host writes no other's entry."""
+    parent = {"Kind": "api-gateway", "Name": gateway_service(gateway), "SectionName": f"port-{listener.port}"}
+    name = f"{gateway}_{listener.port}"
+    if listener.service:
+        yield {"Kind": "tcp-route", "Name": name, "Parents": [parent], "Services": [{"Name": listener.service}]}
+    for host in dict.fromkeys(route.host for route in listener.routes):
+        rules = [
+            {"Matches": [{"Path": {"Match": "prefix", "Value": route.path}}], "Services": [{"Name": route.service}]}
+            for route in listener.routes
+            if route.host == host
+        ]
+        own = f"{name}_{host.removeprefix('*').replace('.', '_')}".removesuffix("_")
+        hosts = {"Hostnames": [host]} if host else {}
+        yield {"Kind": "http-route", "Name": own, "Parents": [parent], "Rules": rules, **hosts}
+
+
+def routed_calls(settings: Settings) -> set[tuple[str, str]]:
+    """Return the service of each API gateway with each service that it calls."""
+    listeners = settings.listeners()
+    return {(gateway_service(name), service) for name, _, listener in listeners for _, service in listener.targets()}
+
+
+def unusable_gateways(settings: Settings) -> Iterator[Problem]:
+    """Yield a problem for each setting with which a gateway would not serve, or would expose the UI."""
+    for field, path, value, reason in (*_missing(settings), *_listener_faults(settings), *_link_faults(settings)):
+        yield settings.problem(field, value, reason, path)._replace(allowed="")
+
+
+_Fault = tuple[str, str, object, str]
+
+
+def _missing(settings: Settings) -> Iterator[_Fault]:
+    for field in ("api_gateways", "terminating_gateway", "mesh_gateway_address"):
+        if getattr(settings, field) and not settings.mesh_namespaces:
+            yield field, "", NOT_SHOWN, "a gateway needs a mesh: set meshNamespaces (docs/mesh.md)"
+    if settings.api_gateways and CERTIFICATE not in known_kinds(settings.image):
+        yield "api_gateways", "", NOT_SHOWN, f"they need Consul {dotted(CERTIFICATE_FILES)}: upgrade image first"
+    if address := settings.mesh_gateway_address:
+        if not settings.exports:
+            yield "mesh_gateway_address", "", address, "no peer has exports, so there is no mesh gateway: add some"
+        for name in (name for name, peer in settings.peers.items() if peer.exports and peer.namespace):
+            reason = f"the load balancer admits only addresses of peers: write them instead of peers.{name}.namespace"
+            yield "mesh_gateway_address", "", address, reason
+
+
+def _listener_faults(settings: Settings) -> Iterator[_Fault]:
+    for _, path, listener in settings.listeners():
+        if listener.port == STATUS_PORT:
+            yield "api_gateways", f"{path}.port", listener.port, "Envoy has its metrics there: use another port"
+        for place, service in listener.targets():
+            if (found := _protocol_of(service, settings)) == _protocol(listener):
+                continue
+            entry = f"{{Kind: service-defaults, Name: {service}, Protocol: {_protocol(listener)}}}"
+            remedy = {"http": "write routes for it", "tcp": "write it as the listener's service"}.get(found)
+            reason = f"its protocol is {found}: put {entry} into configEntries{f', or {remedy}' if remedy else ''}"
+            yield "api_gateways", path + place, service, reason
+
+
+def _protocol_of(service: str, settings: Settings) -> str:
+    """Return the protocol that the stack's config entries give to a service."""
+    entries = {(entry["Kind"], entry["Name"]): entry for entry in settings.config_entries}
+    own = value_in(entries.get(("service-defaults", service)), "Protocol")
+    common = value_in(value_in(entries.get((PROXY_DEFAULTS, "global")), "Config"), "protocol")
+    return str(own or common or "tcp").lower()
+
+
+def _link_faults(settings: Settings) -> Iterator[_Fault]:
+    # Any name or address may lead to an agent, but only at this port.
+    for service in settings.terminating_gateway if settings.production else ():
+        for index, address in enumerate(settings.external_services.get(service, ())):
+            if host_and_port(address)[1] == HTTPS_PORT:
+                reason = f"port {HTTPS_PORT} has Consul's UI, to which no gateway may lead in production: use another"
+                yield "external_services", f"{as_path(service)}[{index}]", address, reason

@@ -1,0 +1,74 @@
+"""How a gateway's Envoy knows that it serves: README.md beside this file, Gateways. Pure."""
+
+from collections.abc import Iterator
+from typing import Any, NamedTuple
+
+from consul_cluster.consul.agent_config import MESH_PORT
+from consul_cluster.consul.gateway_entries import secret_dir
+from consul_cluster.mesh.envoy import envoy_bootstrap
+from consul_cluster.settings import Settings
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
+
+STARTED_PATH = "/started"
+"""The path at which Envoy answers with 200 if it has all ports and certificates of the settings."""
+
+
+class _Sign(NamedTuple):
+    """A text in an answer of Envoy's admin interface."""
+
+    path: str
+    text: str
+
+
+def _listens(port: int) -> _Sign:
+    return _Sign("/listeners", f":{port}\n")
+
+
+_HAS_A_LISTENER = _Sign("/config_dump?resource=dynamic_listeners&mask=active_state.version_info", "version_info")
+
+# The terminating gateway listens also without a service. It gets the certificate of each service that it may serve.
+_SERVES = {MESH_GATEWAY: _listens(MESH_PORT), TERMINATING_GATEWAY: _Sign("/certs", "/svc/")}
+
+
+def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
+    """Return the template of Envoy's bootstrap, in which /health and STARTED_PATH say whether the gateway serves."""
+    bootstrap = envoy_bootstrap()
+    static = bootstrap["static_resources"]
+    (admin,) = (cluster for cluster in static["clusters"] if cluster["name"] == "admin")
+    (status,) = (listener for listener in static["listeners"] if listener["name"] == "status")
+    filters = status["filter_chains"][0]["filters"][0]["typed_config"]["http_filters"]
+    signs = [_SERVES.get(gateway, _HAS_A_LISTENER), *_complete(gateway, settings)]
+    clusters = [_checking(admin, f"serves-{index}", sign) for index, sign in enumerate(signs)]
+    static["clusters"] += clusters
+    filters[:1] = [_answering(filters[0], "/health", clusters[:1]), _answering(filters[0], STARTED_PATH, clusters)]
+    return bootstrap
+
+
+def _complete(gateway: str, settings: Settings) -> Iterator[_Sign]:
+    for listener in settings.api_gateways[gateway].listeners if gateway in settings.api_gateways else ():
+        yield _listens(listener.port)
+        if listener.tls_secret:
+            yield _Sign("/certs", f"{secret_dir(listener.port)}/")
+
+
+def _checking(admin: dict[str, Any], name: str, sign: _Sign) -> dict[str, Any]:
+    """Return a cluster that is healthy while the admin interface shows a sign."""
+    request = {"path": sign.path, "receive": [{"text": sign.text.encode().hex()}], "response_buffer_size": 0}
+    check = {
+        "http_health_check": request,
+        "timeout": "5s",
+        "healthy_threshold": 1,
+        "unhealthy_threshold": 3,
+        **dict.fromkeys(("interval", "no_traffic_interval"), "0.5s"),
+        "no_traffic_healthy_interval": "2s",
+    }
+    return admin | {"name": name, "health_checks": [check]}
+
+
+def _answering(health: dict[str, Any], path: str, clusters: list[dict[str, Any]]) -> dict[str, Any]:
+    """Return a filter that answers at a path with 200 if all clusters are healthy."""
+    own = {
+        "headers": [{"name": ":path", "string_match": {"exact": path}}],
+        "cluster_min_healthy_percentages": {cluster["name"]: {"value": 100} for cluster in clusters},
+    }
+    return {"name": path, "typed_config": health["typed_config"] | own}

@@ -1,0 +1,173 @@
+"""The settings of the gateways: into the mesh, out of it, and for peers. Pure."""
+
+import re
+from collections.abc import Iterator
+from ipaddress import ip_address
+from typing import Annotated, Any, Literal, Self, cast
+
+from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+
+from consul_cluster.settings.catalog_settings import ServiceName
+from consul_cluster.settings.ingress_settings import OptionalHost, Port
+from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN
+from consul_cluster.settings.network_settings import first_misfit
+from consul_cluster.settings.problems import NOT_SHOWN, Refusal
+from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.topic import Topic
+from consul_cluster.settings.value_types import Host, OptionalName, SettingsModel, Word, distinct, matching, only
+
+MESH_GATEWAY = "mesh"
+TERMINATING_GATEWAY = "terminating"
+"""The names of the two gateways that a cluster has at most once. An API gateway has its key in `apiGateways`."""
+
+# Envoy checks each listener, and a cloud's load balancer has few.
+_MOST_LISTENERS = 20
+
+
+def gateway_service(gateway: str) -> str:
+    """Return a gateway's service in Consul. No pod can log in for a name with an underscore."""
+    return f"{gateway}_gateway"
+
+
+def is_ip(host: str) -> bool:
+    """Return whether a host is an IP address."""
+    try:
+        return bool(ip_address(host))
+    except ValueError:
+        return False
+
+
+def _public_address(host: str) -> str:
+    """Return a host name, or an address as Kubernetes writes it. Raises Refusal."""
+    if is_ip(host) and "%" not in host and first_misfit([host]) is None:
+        return str(ip_address(host))
+    if not re.fullmatch(f"({SUBDOMAIN})?", host[:254]) or host[253:] or host.rpartition(".")[2].isdigit():
+        raise Refusal()
+    return host
+
+
+def _as_links(value: Any) -> Any:
+    """Return a list of services, or a map in which some have no value, as a map."""
+    if isinstance(value, list | tuple) and all(isinstance(each, str) for each in cast("Any", value)):
+        value = dict.fromkeys(cast("Any", value))
+    if isinstance(value, dict):
+        return {service: {} if link is None else link for service, link in cast("dict[Any, Any]", value).items()}
+    return value
+
+
+_HOST_ALLOWED = "a DNS name without a port, such as shop.example.com or *.example.com; or empty for all others"
+_RouteHost = Annotated[
+    Host,
+    matching(rf"((\*\.)?{SUBDOMAIN})?", _HOST_ALLOWED, 253),
+    only(lambda host: not host.rpartition(".")[2].isdigit(), _HOST_ALLOWED),
+]
+_Prefix = Annotated[Word, matching(r"/[-\w./~%:@+]*", "the beginning of a path, such as /api/, without * or ?", 1024)]
+
+
+class GatewayRoute(SettingsModel):
+    """The service that gets the HTTP requests for a host whose path begins with `path`."""
+
+    service: ServiceName
+    host: _RouteHost = ""
+    path: _Prefix = "/"
+
+
+class GatewayListener(SettingsModel):
+    """A port of an API gateway: with `routes` for HTTP, or with a `service` for TCP."""
+
+    port: Port
+    routes: tuple[GatewayRoute, ...] = ()
+    service: ServiceName | None = None
+    tls_secret: OptionalName = ""
+
+    @model_validator(mode="after")
+    def _has_one_way(self) -> Self:
+        if bool(self.routes) == bool(self.service):
+            found = "both routes and service" if self.routes else "neither routes nor service"
+            raise Refusal(f"it has {found}: write routes for HTTP, or service for TCP", value=NOT_SHOWN)
+        places = [(route.host, route.path) for route in self.routes]
+        for index, place in enumerate(places):
+            if places.index(place) < index:
+                reason = f"routes[{places.index(place)}] has the same host and path: remove one of the two"
+                raise Refusal(reason, path=f".routes[{index}]", value=NOT_SHOWN)
+        return self
+
+    def targets(self) -> Iterator[tuple[str, str]]:
+        """Yield the place in the listener and the name of each service that gets calls."""
+        yield from ((f".routes[{index}].service", route.service) for index, route in enumerate(self.routes))
+        if self.service:
+            yield ".service", self.service
+
+
+class ApiGateway(SettingsModel):
+    """The ports of an API gateway, and the type of its Service."""
+
+    listeners: Annotated[tuple[GatewayListener, ...], Field(min_length=1, max_length=_MOST_LISTENERS), distinct("port")]
+    service_type: Literal["ClusterIP", "NodePort", "LoadBalancer"] = "ClusterIP"
+
+
+class LinkedService(SettingsModel):
+    """How the terminating gateway calls a service: with TLS if it has the name and the CA of its certificate."""
+
+    server_name: OptionalHost = ""
+    ca_secret: OptionalName = ""
+
+    @model_validator(mode="after")
+    def _verifies(self) -> Self:
+        if bool(self.server_name) != bool(self.ca_secret):
+            raise Refusal("write both serverName and caSecret for TLS, or neither", value=NOT_SHOWN)
+        return self
+
+
+# With a component's name, which has at most 38 characters, it must fit into the name of a Service.
+_NAME_ALLOWED = f"at most 16 lower-case letters, digits and -; not {MESH_GATEWAY} or {TERMINATING_GATEWAY}"
+_Name = Annotated[
+    Word,
+    matching("[a-z0-9]([-a-z0-9]{0,14}[a-z0-9])?", _NAME_ALLOWED),
+    only(lambda name: name not in (MESH_GATEWAY, TERMINATING_GATEWAY), _NAME_ALLOWED),
+]
+ApiGateways = dict[_Name, ApiGateway]
+LinkedServices = Annotated[dict[ServiceName, LinkedService], BeforeValidator(_as_links)]
+PublicAddress = Annotated[Host, AfterValidator(_public_address)]
+
+
+class GatewaySettings(Topic):
+    """The settings of the gateways. None is a secret: the commands read them from the state."""
+
+    api_gateways: Annotated[
+        ApiGateways,
+        Setting(
+            purpose="The gateways that lead calls from outside into the mesh. Each gets the intentions for its routes",
+            allowed=f"a map from names to {{listeners, serviceType}}, with 1 to {_MOST_LISTENERS} listeners: "
+            "{port, routes, tlsSecret} for HTTP, with routes {host, path, service}; or {port, service, tlsSecret} for "
+            "TCP. serviceType is ClusterIP, NodePort or LoadBalancer. Needs meshNamespaces, and Consul 1.19",
+            change=Change("in place, restarts no agent; a change of ports or Secrets replaces the gateway's pods"),
+            secret=False,
+        ),
+    ] = {}
+    terminating_gateway: Annotated[
+        LinkedServices,
+        Setting(
+            purpose="The services outside the mesh that pods in it may call, through a gateway that checks intentions",
+            allowed="a map from services to {}, or to {serverName, caSecret} for TLS. Needs meshNamespaces",
+            change=Change("in place, restarts no agent; a change of Secrets replaces the gateway's pods"),
+            secret=False,
+        ),
+    ] = {}
+    mesh_gateway_address: Annotated[
+        PublicAddress,
+        Setting(
+            purpose="The address of a load balancer in front of the mesh gateway. The meshes of peers then need no "
+            "route to pods here",
+            allowed="a DNS name, or an IP address that the load balancer may take, without a port; or empty. Needs "
+            "meshNamespaces, and peers with exports and addresses",
+            change=Change("in place, restarts no agent; replaces the gateway's pods"),
+            secret=False,
+        ),
+    ] = ""
+
+    def listeners(self) -> Iterator[tuple[str, str, GatewayListener]]:
+        """Yield each listener of the API gateways, after the name of its gateway and its place in the setting."""
+        for name, gateway in self.api_gateways.items():
+            for index, listener in enumerate(gateway.listeners):
+                yield name, f".{name}.listeners[{index}]", listener

@@ -1,0 +1,230 @@
+"""Calls enter the mesh by an API gateway, and leave it by the terminating gateway: docs/gateways.md."""
+
+import json
+from collections.abc import Callable, Iterator
+from datetime import UTC, datetime, timedelta
+from typing import Any
+
+import pytest
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes
+from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
+
+from tests.support.applications import account, application, instances
+from tests.support.consul import Consul, wait_for
+from tests.support.faults import Scene, killed
+from tests.support.mesh import (
+    CURL,
+    EXAMPLES,
+    call,
+    no_call_fails,
+    prepare,
+    roll_out,
+    running_stores,
+    settings_of,
+    with_mesh,
+)
+from tests.support.mesh_changes import clients_restarted, mesh_ca_rotated, rotated
+from tests.support.operations import consul_cluster
+from tests.support.pods import IDLE, restricted_namespace, running
+from tests.support.settings import E2E_DEVELOPMENT
+from tests.support.sites import explained, site
+from tests.support.stack import Stack
+from tools.devcluster.local_kubernetes import LocalKubernetes
+
+NAMESPACE = "gateways"
+DOOR = f"consul-door-gateway.{NAMESPACE}.svc.cluster.local"
+DEPLOYMENTS = ("consul-door-gateway", "consul-terminating-gateway")
+
+ROUTES = [
+    {"service": "http-store"},
+    {"host": "old.test", "service": "legacy"},
+    {"host": "*.old.test", "path": "/ready", "service": "legacy"},
+]
+LISTENERS = [
+    {"port": 80, "routes": ROUTES},
+    {"port": 443, "routes": ROUTES[:1], "tlsSecret": "door"},
+    {"port": 5432, "service": "store"},
+]
+# `secure` is the TLS port of the API gateway, which stands for a service on the internet.
+LINKS = {"legacy": {}, "secure": {"serverName": "door.test", "caSecret": "trusted"}}
+CALLED = {80: DOOR, 443: f"https://{DOOR}", 5432: DOOR, 7000: "legacy"}
+
+
+def tls_secret(name: str, host: str) -> dict[str, Any]:
+    key, subject, now = (
+        ec.generate_private_key(ec.SECP256R1()),
+        x509.Name.from_rfc4514_string(f"CN={host}"),
+        datetime.now(UTC),
+    )
+    made = x509.CertificateBuilder(subject, subject, key.public_key(), 1, now - timedelta(1), now + timedelta(1))
+    made = made.add_extension(x509.SubjectAlternativeName([x509.DNSName(host)]), critical=False)
+    pem = made.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
+    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
+    data = {"tls.crt": pem, "tls.key": private, "ca.crt": pem}
+    return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
+
+
+def apply(namespace: Consul, *objects: dict[str, Any]) -> None:
+    namespace.kubectl("apply", "--filename=-", stdin="\n".join(map(json.dumps, objects)))
+
+
+@pytest.fixture(scope="module")
+def mesh(cluster: LocalKubernetes) -> Consul:
+    return prepare(cluster)
+
+
+@pytest.fixture(scope="module")
+def gated(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+    """Yield a stack with both gateways, while `caller`, the stores and `legacy` run."""
+    stack = Stack(tmp_path_factory.mktemp("gateways"), kubeconfig=cluster.kubeconfig)
+    base = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")} | {"namespace": NAMESPACE}
+    http = {"Kind": "service-defaults", "Name": "legacy", "Protocol": "http"}
+    stack.configure(with_mesh(base, http, legacy=["caller"], secure=["caller"]))
+    stack.up()
+    secret, outside = tls_secret("door", "door.test"), restricted_namespace(cluster.kubeconfig, "outside")
+    apply(Consul(cluster.kubeconfig, NAMESPACE), secret, secret | {"metadata": {"name": "trusted"}})
+    caller = application("caller", IDLE, mesh="true", upstreams="legacy:7000, secure:7000")
+    with (
+        running(outside, account("legacy"), site("legacy")),
+        running_stores(mesh),
+        running(mesh, account("caller"), caller),
+    ):
+        external = {"legacy": [f"{outside.address('legacy')}:8080"], "secure": [f"{DOOR}:443"]}
+        gateways = {"apiGateways": {"door": {"listeners": LISTENERS}}, "terminatingGateway": LINKS}
+        stack.configure(stack.settings | gateways | {"externalServices": external})
+        stack.up()
+        wait_for("answer", lambda: call(mesh, "caller", "legacy:7000") == "legacy\n", 20)
+        yield stack
+
+
+@pytest.fixture
+def scene(cluster: LocalKubernetes, gated: Stack) -> Scene:
+    return Scene.now(cluster, gated, Consul(gated.kubeconfig, NAMESPACE, gated.outputs()["managementToken"]))
+
+
+def status(mesh: Consul, url: str, *options: str) -> str:
+    return mesh.run("caller", *CURL, "--output", "/dev/null", "--write-out", "%{http_code}", *options, url, check=False)
+
+
+def subject(mesh: Consul) -> str:
+    """Return the certificate of the API gateway as text."""
+    return status(mesh, f"https://{DOOR}/health", "--insecure", "--write-out", "%{certs}")
+
+
+def states(consul: Consul, deployment: str) -> list[bool]:
+    pods = consul.objects("pods", f"--selector=app.kubernetes.io/name={deployment}")
+    return [each["status"]["containerStatuses"][0]["ready"] for each in pods]
+
+
+def test_routes_lead_by_host_and_path(gated: Stack, mesh: Consul) -> None:
+    assert mesh.run("caller", *CURL, "--header", "Host: old.test", DOOR) == "legacy\n"
+    for path, code in (("ready", "200"), ("other", "404")):
+        assert status(mesh, f"{DOOR}/{path}", "--header", "Host: a.old.test:80") == code
+    assert {status(mesh, f"{DOOR}:{port}/health") for port in (80, 5432)} == {"200"}
+    assert "2 of the 2 instances of store that Envoy knows are healthy" in explained(gated, "door_gateway")
+    assert "No problems" in consul_cluster(gated, "status", gated.name)
+
+
+def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scene, mesh: Consul) -> None:
+    assert status(mesh, "secure:7000/health") == "200"
+    assert "1 of the 1 instances of secure" in explained(scene.stack, "terminating_gateway")
+    assert "must call legacy at legacy:7000" in explained(scene.stack, "mesh/caller", "legacy")
+    links = LINKS | {"secure": LINKS["secure"] | {"serverName": "other.test"}}
+    before, pods = scene.stack.settings, scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname")
+    scene.update(terminatingGateway=links, intentions=before["intentions"] | {"legacy": []})
+    wait_for("denial", lambda: status(mesh, "legacy:7000") == "403", 20)
+    assert status(mesh, "secure:7000/health") != "200"
+    scene.update(**before)
+    wait_for("answers", lambda: status(mesh, "legacy:7000") + status(mesh, "secure:7000/health") == "200200", 40)
+    assert scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname") == pods
+
+
+def test_a_gateway_reaches_no_server(scene: Scene) -> None:
+    for deployment in DEPLOYMENTS:
+        curl = ("exec", f"deployment/{deployment}", "--container=consul-register", "--", *CURL, "--insecure")
+        assert "timed out" in scene.consul.kubectl(*curl, "https://consul-ui:8501/ui/", check=False).lower()
+
+
+def test_a_broken_secret_stops_a_rollout_and_a_renewed_one_is_used(scene: Scene, mesh: Consul) -> None:
+    consul, renewed = scene.consul, tls_secret("door", "renewed.test")
+    assert "door.test" in subject(mesh)
+    with no_call_fails(mesh, CALLED):
+        apply(consul, renewed)
+        wait_for("new certificate", lambda: all("renewed.test" in subject(mesh) for _ in range(8)), 150)
+        apply(consul, renewed | {"stringData": renewed["stringData"] | {"tls.key": "broken"}})
+        consul.kubectl("rollout", "restart", f"deployment/{DEPLOYMENTS[0]}")
+        assert "timed out" in consul.kubectl(
+            "rollout", "status", f"deployment/{DEPLOYMENTS[0]}", "--timeout=25s", check=False
+        )
+        assert sorted(states(consul, DEPLOYMENTS[0])) == [False, True, True]
+        assert "-c consul-envoy" in explained(scene.stack, "door_gateway", check=False)
+        apply(consul, renewed)
+        gateways_replaced(scene)
+
+
+def test_a_gateway_that_serves_nothing_is_not_healthy(scene: Scene) -> None:
+    consul = scene.consul
+    policy = ("acl", "policy", "update", "-name=consul-cluster-gateway-terminating", "-rules=-")
+    rules = consul.api("acl/policy/name/consul-cluster-gateway-terminating")["Rules"]
+    consul.consul(*policy, stdin="\n".join(rules.splitlines()[:2]))
+    consul.kubectl("delete", "pods", f"--selector=app.kubernetes.io/name={DEPLOYMENTS[1]}")
+    wait_for("registration", lambda: len(instances(consul, "terminating_gateway", "")) == 2)
+    assert "does not serve" in explained(scene.stack, "terminating_gateway", check=False)
+    assert f"Deployment {DEPLOYMENTS[1]}, is not ready" in consul_cluster(
+        scene.stack, "status", scene.stack.name, check=False
+    )
+    assert (states(consul, DEPLOYMENTS[1]), instances(consul, "terminating_gateway")) == ([False, False], [])
+    consul.consul(*policy, stdin=rules)
+    gateways_replaced(scene)
+
+
+def gateways_replaced(scene: Scene) -> None:
+    scene.consul.kubectl("rollout", "restart", "deployment", *DEPLOYMENTS)
+    scene.consul.kubectl("rollout", "status", "deployment", *DEPLOYMENTS, timeout=200)
+    wait_for("end of the old pods", lambda: all(states(scene.consul, each) == [True, True] for each in DEPLOYMENTS))
+
+
+def client_killed(scene: Scene) -> None:
+    for gateway in ("door_gateway", "terminating_gateway"):
+        killed(scene, instances(scene.consul, gateway)[0]["Node"]["Node"])
+        scene.consul.wait_healthy()
+
+
+def listener_and_route_added_and_removed(scene: Scene) -> None:
+    before, routes = scene.stack.settings, [{"host": "new.test", "service": "legacy"}, *ROUTES]
+    more = [LISTENERS[0] | {"routes": routes}, *LISTENERS[1:], LISTENERS[1] | {"port": 8443}]
+    scene.update(apiGateways={"door": {"listeners": more}})
+    scene.update(**before)
+
+
+CHANGES: dict[str, Callable[[Scene], object]] = {
+    "rollout": gateways_replaced,
+    "change of routes": listener_and_route_added_and_removed,
+    "client killed": client_killed,
+    "each client restarted": clients_restarted,
+    "rotation of the tokens": rotated("tokens"),
+    "rotation of the CA": rotated("ca"),
+    "rotation of the mesh's CA": mesh_ca_rotated,
+}
+
+
+@pytest.mark.parametrize("change", CHANGES)
+def test_no_call_fails(change: str, scene: Scene, mesh: Consul) -> None:
+    with no_call_fails(mesh, CALLED):
+        CHANGES[change](scene)
+        # An Envoy that gets no updates would go on calling the old pods.
+        roll_out(mesh)
+
+
+def test_the_example_replaces_these_gateways(scene: Scene, mesh: Consul) -> None:
+    scene.update(**settings_of("gateways.md"))
+    mesh.kubectl("apply", "--filename", str(EXAMPLES / "shop.yaml"))
+    public = f"consul-public-gateway.{NAMESPACE}"
+    wait_for(
+        "answer", lambda: mesh.run("caller", *CURL, "--header", "Host: shop.example.com", public).startswith("db-")
+    )
+    entries = ("api-gateway", "http-route", "tcp-route", "file-system-certificate")
+    assert not [each for kind in entries for each in scene.consul.api(f"config/{kind}") if "door" in each["Name"]]
+    wait_for("end of the instances", lambda: not instances(scene.consul, "door_gateway", ""), 180)

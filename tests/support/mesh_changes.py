@@ -1,0 +1,32 @@
+"""Changes of a cluster during which no call through an Envoy may fail."""
+
+import json
+from collections.abc import Callable
+
+from tests.support.consul import wait_for
+from tests.support.faults import Scene
+from tests.support.operations import consul_cluster, rotate
+
+
+def clients_restarted(scene: Scene) -> None:
+    kind = scene.settings.get("clientKind", "StatefulSet")
+    scene.consul.kubectl("rollout", "restart", f"{kind}/consul-client")
+    scene.consul.kubectl("rollout", "status", f"{kind}/consul-client", timeout=300)
+
+
+def rotated(key: str) -> Callable[[Scene], None]:
+    def cause(scene: Scene) -> None:
+        consul_cluster(scene.stack, *rotate(scene.stack, key))
+        scene.stack.read_settings()
+
+    return cause
+
+
+def mesh_ca_rotated(scene: Scene) -> None:
+    """Give Consul's own CA another key, which signs the certificates of the next pods."""
+    roots = ("consul-0", "curl", "--silent", "--fail", "127.0.0.1:8500/v1/connect/ca/roots")
+    old = json.loads(scene.consul.run(*roots))["ActiveRootID"]
+    config = json.loads(scene.consul.consul("connect", "ca", "get-config"))
+    config["Config"] |= {"PrivateKeyType": "ec", "PrivateKeyBits": 384}
+    scene.consul.consul("connect", "ca", "set-config", "-config-file=/dev/stdin", stdin=json.dumps(config))
+    wait_for("another root", lambda: json.loads(scene.consul.run(*roots))["ActiveRootID"] != old)
