@@ -204,6 +204,9 @@ config:
   registerServices:
     description: Whether the endpoints of Services in `clientNamespaces` with the annotation `consul-cluster/service` become instances in Consul
     default: false
+  validateServices:
+    description: Whether, with `registerServices`, Kubernetes refuses a Service with a wrong annotation
+    default: true
   externalServices:
     description: Services outside Kubernetes, with the addresses of their instances. Nobody checks their health
     default: {}

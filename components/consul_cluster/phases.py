@@ -18,7 +18,7 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
-from consul_cluster.catalog.registration_objects import create_registration
+from consul_cluster.catalog.registration_objects import create_registration, create_service_policies
 from consul_cluster.catalog.sync import create_sync
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
@@ -213,5 +213,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_gateways(cluster, acl, closed)
     create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
     create_sync(cluster, agents.files, acl, steps.next(healthy))
+    create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, issued)

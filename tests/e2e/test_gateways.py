@@ -1,6 +1,5 @@
 """Calls enter the mesh by an API gateway, and leave it by the terminating gateway: docs/gateways.md."""
 
-import json
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
@@ -28,6 +27,7 @@ from tests.support.mesh import (
 from tests.support.mesh_changes import clients_restarted, mesh_ca_rotated, rotated
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, restricted_namespace, running
+from tests.support.services import apply
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.sites import explained, site
 from tests.support.stack import Stack
@@ -64,10 +64,6 @@ def tls_secret(name: str, host: str) -> dict[str, Any]:
     private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
     data = {"tls.crt": pem, "tls.key": private, "ca.crt": pem}
     return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
-
-
-def apply(namespace: Consul, *objects: dict[str, Any]) -> None:
-    namespace.kubectl("apply", "--filename=-", stdin="\n".join(map(json.dumps, objects)))
 
 
 @pytest.fixture(scope="module")

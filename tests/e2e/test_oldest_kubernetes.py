@@ -4,9 +4,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.support.consul import Consul
+from tests.support.consul import Consul, wait_for
 from tests.support.local_kubernetes import check_rolling_update, check_way_back, local_kubernetes
 from tests.support.operations import consul_cluster
+from tests.support.pods import restricted_namespace, running
+from tests.support.services import addresses, endpoints, service
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -47,6 +49,15 @@ def test_a_preview_names_the_other_way_to_register_pods(stack: Stack) -> None:
         printed = stack.preview(check=False)
     assert "registerPods = true cannot be used" in printed
     assert "registration_sidecar" in printed
+
+
+def test_services_are_registered_without_admission_policies(stack: Stack, consul: Consul) -> None:
+    stack.configure(stack.settings | {"clientNamespaces": ["shop"], "registerServices": True})
+    assert "validateServices = true cannot be used" in stack.preview(check=False)
+    stack.configure(stack.settings | {"validateServices": False})
+    stack.up()
+    with running(restricted_namespace(stack.kubeconfig, "shop"), service("web"), endpoints("web", True, False)):
+        assert wait_for("instance", lambda: addresses(consul, "web"), 10) == ["192.168.0.1:8080"]
 
 
 # After the test without the gate: with it, Kubernetes writes the default into the field, and then keeps it.

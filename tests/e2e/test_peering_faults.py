@@ -11,8 +11,20 @@ from tests.support.consul import wait_for
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.mesh import no_call_fails, prepare, running_caller, running_stores, wait_for_answers
 from tests.support.operations import consul_cluster, rotate
-from tests.support.outside import load_balancer
-from tests.support.peers import Pair, Site, add_meshes, blocked, clocks, route, servers_blocked, sites, ticking
+from tests.support.outside import GATEWAY_ADDRESS, load_balancer
+from tests.support.peers import (
+    Pair,
+    Site,
+    add_meshes,
+    blocked,
+    clocks,
+    pods_unreachable,
+    route,
+    servers_blocked,
+    sites,
+    ticking,
+)
+from tests.support.sites import explained
 from tools import toolchain
 from tools.devcluster import faults
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
@@ -201,6 +213,27 @@ def test_the_command_names_a_missing_route_to_the_gateways(pair: Pair) -> None:
     assert "warning" not in pair.peer()
     with blocked(pair.west.apps, "caller", pair.west.cluster, 20000):
         assert "the pod west-apps/caller at " in pair.peer()
+
+
+def test_behind_a_load_balancer_the_gateways_need_no_route(pair: Pair) -> None:
+    east, west = pair
+    before = east.stack.settings
+    if east.cluster == west.cluster:
+        with east.stack.configured(before | {"meshGatewayAddress": GATEWAY_ADDRESS}):
+            assert "instead of peers.west.namespace" in east.stack.preview(check=False)
+        return
+    with no_call_fails(west.apps):
+        east.update(meshGatewayAddress=GATEWAY_ADDRESS)
+        wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
+    with pods_unreachable(pair), no_call_fails(west.apps):
+        assert "warning" not in pair.peer()
+        for workload in ["deployment/consul-mesh-gateway"] * 3:
+            east.consul.kubectl("rollout", "restart", workload)
+            east.consul.kubectl("rollout", "status", workload)
+            wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
+    assert "instances of store that Envoy knows" in explained(east.stack, "mesh_gateway", "store")
+    east.update(meshGatewayAddress="")
+    wait_for_answers(west.apps)
 
 
 def test_the_command_mends_a_side_that_has_lost_everything(pair: Pair) -> None:

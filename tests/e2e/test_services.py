@@ -3,15 +3,23 @@
 import json
 import time
 from collections.abc import Iterator
-from typing import Any
+from pathlib import Path
 
 import pytest
 
-from tests.support.applications import instances
+from tests.support.applications import account, instances, tried
 from tests.support.consul import Consul, wait_for
+from tests.support.operations import consul_cluster
 from tests.support.pods import restricted_namespace, running
-from tests.support.sites import explained
+from tests.support.services import addresses, apply, endpoints, service
+from tests.support.sites import explained, site
 from tests.support.stack import PROJECT_DIR, Stack
+
+WRONG = [
+    *(("service", name) for name in ("consul", "vault", "a.b")),
+    *(("port", "8080"), ("address", "load-balancer"), ("meta", "team")),
+]
+NAMED_PORT = {"port": 80, "targetPort": "http"}
 
 SETTINGS = {
     "clientNamespaces": ["shop", "missing"],
@@ -29,34 +37,6 @@ def shop(stack: Stack) -> Iterator[Consul]:
     yield restricted_namespace(stack.kubeconfig, "shop")
     stack.configure(before)
     stack.up()
-
-
-def service(name: str, kind: str = "ClusterIP", **annotations: str) -> dict[str, Any]:
-    own = {f"consul-cluster/{key}": value for key, value in ({"service": "true"} | annotations).items()}
-    spec = {"type": kind, "ports": [{"name": "http", "port": 80}, {"name": "admin", "port": 81}]}
-    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "annotations": own}, "spec": spec}
-
-
-def endpoints(name: str, *ready: bool, part: int = 0) -> dict[str, Any]:
-    return {
-        "apiVersion": "discovery.k8s.io/v1",
-        "kind": "EndpointSlice",
-        "metadata": {"name": f"{name}-{part}", "labels": {"kubernetes.io/service-name": name}},
-        "addressType": "IPv4",
-        "ports": [{"name": "http", "port": 8080}, {"name": "admin", "port": 8081}],
-        "endpoints": [
-            {"addresses": [f"192.168.{part}.{number}"], "conditions": {"ready": each}}
-            for number, each in enumerate(ready, 1)
-        ],
-    }
-
-
-def apply(shop: Consul, *objects: dict[str, Any]) -> None:
-    shop.kubectl("apply", "--filename=-", stdin="\n".join(map(json.dumps, objects)))
-
-
-def addresses(consul: Consul, name: str, query: str = "passing") -> list[str]:
-    return sorted("{Address}:{Port}".format_map(each["Service"]) for each in instances(consul, name, query))
 
 
 def test_the_example_follows_its_pods(stack: Stack, shop: Consul, consul: Consul) -> None:
@@ -90,18 +70,53 @@ def test_a_load_balancer_is_registered_by_its_address(shop: Consul, consul: Cons
         wait_for("critical instance", lambda: not addresses(consul, "edge") and addresses(consul, "edge", ""), 10)
 
 
-@pytest.mark.parametrize(
-    ("key", "value"),
-    [("service", "consul"), ("service", "vault"), ("service", "a.b"), ("port", "82"), ("address", "load-balancer")],
-)
-def test_a_wrong_annotation_changes_nothing(stack: Stack, shop: Consul, consul: Consul, key: str, value: str) -> None:
+@pytest.mark.parametrize(("key", "value"), WRONG)
+def test_a_wrong_annotation_is_refused(shop: Consul, key: str, value: str) -> None:
+    assert f'annotation consul-cluster/{key} = "{value}" cannot be used' in tried(shop, service("web", **{key: value}))
+
+
+def test_other_mistakes_are_named(shop: Consul) -> None:
+    alias = service("web") | {"spec": {"type": "ExternalName", "externalName": "example.com"}}
+    assert "use the setting externalServices" in tried(shop, alias)
+    assert 'service = "true" cannot be used' in tried(shop, service("web"), name="vault")
+    assert "consul-cluster/tag is ignored" in tried(shop, service("web", tag="a"))
+    unmarked = service("web", port="80")
+    del unmarked["metadata"]["annotations"]["consul-cluster/service"]
+    assert "is not registered with Consul" in tried(shop, unmarked)
+
+
+def test_components_with_one_service_account_become_two_services(shop: Consul, consul: Consul) -> None:
+    parts = {name: site(name, account="suite") for name in ("frontend", "history")}
+    services = [service(name) | {"spec": {"selector": {"part": name}, "ports": [NAMED_PORT]}} for name in parts]
+    for name, made in parts.items():
+        made["metadata"]["labels"]["part"] = name
+    with running(shop, account("suite"), *parts.values(), *services):
+        for name in parts:
+            assert wait_for(name, lambda name=name: addresses(consul, name), 10) == [f"{shop.address(name)}:8080"]
+
+
+def test_without_the_policy_a_wrong_annotation_changes_nothing(stack: Stack, shop: Consul, consul: Consul) -> None:
+    stack.configure(stack.settings | {"validateServices": False})
+    stack.up()
     with running(shop, service("web"), endpoints("web", True)):
         before = wait_for("instance", lambda: addresses(consul, "web"), 10)
-        apply(shop, service("web", **{key: value}))
-        refusal = f'annotation consul-cluster/{key} = "{value}" cannot be used'
-        wait_for("refusal", lambda: refusal in explained(stack, "shop/service/web", check=False))
-        assert (addresses(consul, "web"), addresses(consul, "vault", "")) == (before, [])
+        for key, value in WRONG:
+            apply(shop, service("web", **{key: value}))
+            refusal = f'annotation consul-cluster/{key} = "{value}" cannot be used'
+            wait_for("refusal", lambda said=refusal: said in explained(stack, "shop/service/web", check=False))
+            assert (addresses(consul, "web"), addresses(consul, "vault", "")) == (before, [])
+        assert refusal in consul_cluster(stack, "status", stack.name, check=False)
     wait_for("no instance", lambda: not addresses(consul, "web", ""), 10)
+
+
+def test_the_catalog_catches_up_after_a_restore(stack: Stack, shop: Consul, consul: Consul, tmp_path: Path) -> None:
+    with running(shop, service("web"), endpoints("web", True, False)):
+        wait_for("instance", lambda: addresses(consul, "web"), 10)
+        consul_cluster(stack, "snapshot", stack.name, tmp_path / "old.snap")
+        apply(shop, endpoints("web", False, True))
+        wait_for("other instance", lambda: addresses(consul, "web") == ["192.168.0.2:8080"], 10)
+        consul_cluster(stack, "restore", stack.name, tmp_path / "old.snap", "--yes")
+        wait_for("other instance", lambda: addresses(consul, "web") == ["192.168.0.2:8080"], 40)
 
 
 def test_a_thousand_endpoints_are_written_once_and_repaired(shop: Consul, consul: Consul) -> None:

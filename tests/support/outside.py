@@ -19,6 +19,7 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.devcluster.machine import Machine, Part
 
 SERVER_ADDRESSES = ["192.0.2.1", "192.0.2.2", "192.0.2.3"]
+GATEWAY_ADDRESS = "192.0.2.4"
 
 AGENT = "vm-1"
 _FOLDER = "/var/lib/consul"
@@ -30,7 +31,7 @@ def load_balancer(cluster: LocalKubernetes, namespace: str) -> Generator[None]:
 
     Calls from outside to the address of server N reach node-N+1, on which it runs.
     """
-    for address, node in zip(SERVER_ADDRESSES, cycle(cluster.fleet.nodes)):
+    for address, node in zip([*SERVER_ADDRESSES, GATEWAY_ADDRESS], cycle(cluster.fleet.nodes)):
         cluster.fleet.control_plane.run_on_network(["ip", "route", "replace", address, "via", str(node.address)])
     consul, done = Consul(cluster.kubeconfig, namespace), threading.Event()
 

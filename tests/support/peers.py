@@ -168,6 +168,19 @@ def route(east: LocalKubernetes, west: LocalKubernetes) -> None:
         machine.run(["sh", "-c", "echo 1 >/proc/sys/net/ipv4/ip_forward"])
 
 
+@contextmanager
+def pods_unreachable(pair: Pair) -> Generator[None]:
+    """Let no connection from west begin that has the address of a pod of east as its target."""
+    fleet = pair.west.cluster.fleet
+    rule = f"PREROUTING -d {pair.east.cluster.fleet.record.network.pods} -p tcp --syn -j DROP"
+    (node,) = map(fleet.worker, fleet.nodes)
+    node.run(f"iptables -t raw -A {rule}".split())
+    try:
+        yield
+    finally:
+        node.run(f"iptables -t raw -D {rule}".split())
+
+
 def servers_blocked(pair: Pair) -> AbstractContextManager[None]:
     """Cut the connection of the peering, which west's only server has opened."""
     return blocked(pair.west.consul, "consul-0", pair.west.cluster, 8503)

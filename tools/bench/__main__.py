@@ -11,7 +11,7 @@ from rich.console import Console
 from rich.table import Table
 
 from tools import toolchain
-from tools.bench import bring_up, capacity, make_up, previews, scores, sidecars
+from tools.bench import bring_up, capacity, make_up, previews, scores, sidecars, synced_services
 from tools.bench.figures import Figure
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -24,6 +24,7 @@ class Part(StrEnum):
     PREVIEWS = "previews"
     UP = "up"
     MESH = "mesh"
+    SERVICES = "services"
     PODS = "pods"
     SIMULATED = "simulated"
 
@@ -32,6 +33,7 @@ _ON_A_CLUSTER = {
     Part.PREVIEWS: previews.measure,
     Part.UP: bring_up.measure,
     Part.MESH: sidecars.measure,
+    Part.SERVICES: synced_services.measure,
     Part.PODS: capacity.real_pods,
     Part.SIMULATED: capacity.simulated_pods,
 }

@@ -13,13 +13,14 @@ from consul_cluster.catalog.annotation_rules import (
     CHANGES_PODS,
     CONTAINERS,
     PORT,
-    Validation,
     is_in,
     joins_mesh,
     named_upstreams,
     variables,
 )
+from consul_cluster.catalog.cel import Validation
 from consul_cluster.catalog.containers import as_json, running_containers
+from consul_cluster.catalog.service_rules import CHANGES_INSTANCES, SERVICE_VARIABLES
 from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
@@ -119,6 +120,16 @@ def validating_spec(
     return {
         **_matching(namespaces, [_PODS, *_WORKLOADS], {"changes-pods": CHANGES_PODS}),
         "variables": _named(variables(cluster_domain)),
+        "validations": [*validations],
+    }
+
+
+def service_spec(namespaces: Sequence[str], validations: Iterable[Validation]) -> dict[str, Any]:
+    """Return the spec of a policy that checks Services."""
+    services = _rule("", ["services"], "CREATE", "UPDATE")
+    return {
+        **_matching(namespaces, [services], {"changes-instances": CHANGES_INSTANCES}),
+        "variables": _named(SERVICE_VARIABLES),
         "validations": [*validations],
     }
 

@@ -8,13 +8,23 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.catalog.cel import (
+    PREFIX,
+    Validation,
+    annotation_rule,
+    list_errors,
+    matches,
+    plain_items,
+    rule,
+    split,
+    text_errors,
+)
 from consul_cluster.catalog.containers import running_containers
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, ENVOY, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
-PREFIX = f"{PROJECT}/"
 ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
 PORT = f"{PREFIX}port"
 MESH = f"{PREFIX}mesh"
@@ -27,11 +37,6 @@ CHART_INJECT = "consul.hashicorp.com/connect-inject"
 _OF_THE_CHART = (CHART_INJECT, "consul.hashicorp.com/connect-service-upstreams")
 
 _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
-# Control characters and spaces, except tabs, line breaks and the ordinary space.
-_INVISIBLE = r"[^\P{Cc}\t\r\n]|[^\PZ ]"
-
-# A YAML block (`|` or `>`) ends with a line break, which begins no second line.
-_SECOND_LINE = r"\n[ \t]*\S"
 
 # An environment variable has at most 128 KiB, and a character up to 4 bytes.
 _MOST_CHARACTERS = 30000
@@ -42,7 +47,7 @@ _MOST_PAIRS = 62
 # The rules apply to a pod, and to the pod template of a workload, so that its author sees the message.
 _POD = "object.spec.?jobTemplate.spec.template.orValue(object.spec.?template.orValue(object))"
 _HAS_PORT = f"'{PORT}' in variables.annotations"
-_REGISTERS = f"{_HAS_PORT} || variables.meshed"
+_REGISTERS = "variables.registers"
 
 # Each upstream is compared with each other, and Kubernetes limits the cost of an expression.
 _MOST_UPSTREAMS = 50
@@ -60,9 +65,9 @@ def is_in(namespaces: Sequence[str]) -> str:
 
 def named_upstreams(annotations: str, cluster_domain: str) -> str:
     """Return the expression for the well-formed items of UPSTREAMS, each a list of the host's labels and the port."""
-    items = _split(f"string({annotations}[?'{UPSTREAMS}'].orValue(''))")
+    items = split(f"string({annotations}[?'{UPSTREAMS}'].orValue(''))")
     host = rf"{LABEL}(\.{LABEL}(\.svc(\.{re.escape(cluster_domain)})?)?)?"
-    formed = _matches("item", f"{host} *: *{_NUMBER}")
+    formed = matches("item", f"{host} *: *{_NUMBER}")
     return f"{items}.map(item, {formed}, item.split(':')[0].trim().split('.') + [item.split(':')[1].trim()])"
 
 
@@ -78,13 +83,14 @@ def variables(cluster_domain: str) -> dict[str, str]:
         "annotations": "variables.pod.?metadata.annotations.orValue({})",
         "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
         "meshed": joins_mesh("variables.annotations"),
+        "registers": f"{_HAS_PORT} || variables.meshed",
         **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
         "containers": running_containers("variables.pod.spec"),
         "hasEnvoy": f"variables.containers.exists(each, each.name == '{ENVOY}')",
-        "numbers": f"{_plain_items('port')}.map(item, {last}).map(item, {_number('item')})",
+        "numbers": f"{plain_items('port')}.map(item, {last}).map(item, {_number('item')})",
         "checked": "(variables.check.trim().lowerAscii().split('/')[0] + ':').split(':')[1]",
         "listened": f"variables.numbers + [{_number('variables.checked')}] + {_declared_ports()}",
-        "local": f"{_plain_items('mesh')}.map(item, item.contains(':'), item.split(':').map(part, part.trim()))",
+        "local": f"{plain_items('mesh')}.map(item, item.contains(':'), item.split(':').map(part, part.trim()))",
         "named": named_upstreams("variables.annotations", cluster_domain),
     }
 
@@ -101,56 +107,36 @@ def _declared_ports() -> str:
     return f"variables.containers.map(each, ({declared} + [{probed}]).join(' ')).join(' ').split(' ')"
 
 
-Validation = dict[str, str]
-
-
 def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validation]:
     """Yield the validations without which a pod could not register."""
-    for name in ANNOTATIONS:
-        yield _annotation(
-            name,
-            f"size(variables.{name}) <= {_MOST_CHARACTERS} && !variables.{name}.matches({json.dumps(_INVISIBLE)})",
-            f"at most {_MOST_CHARACTERS} characters, and no invisible ones, such as a no-break space",
-        )
-    ports, pairs = _plain_items("port"), _items("meta")
-    single = _matches("variables.port.trim()", _NUMBER)
-    named = f"{ports}.all(item, {_matches('item', f'{LABEL} *= *{_NUMBER}')} || {_is_port_name('item')})"
+    yield from text_errors(ANNOTATIONS, _MOST_CHARACTERS)
+    ports = plain_items("port")
+    single = matches("variables.port.trim()", _NUMBER)
+    named = f"{ports}.all(item, {matches('item', f'{LABEL} *= *{_NUMBER}')} || {_is_port_name('item')})"
     same = "item.split('=')[0].trim() == other.split('=')[0].trim()"
     distinct = (
         f"{ports}.all(item, {ports}.exists_one(other, {same})) "
         "&& variables.numbers.all(item, variables.numbers.exists_one(other, other == item))"
     )
-    yield _annotation(
+    yield annotation_rule(
         "port",
         f"!({_HAS_PORT}) || {single} || size({ports}) > 0 && {named} && {distinct}",
         "a number from 1 to 65535, the name of a port of a container, or different ports with lower-case names, "
         "such as http=8080, metrics=9090",
     )
-    formed = _matches(
+    formed = matches(
         "variables.check.trim().lowerAscii()", f"tcp(:{LABEL})?|(https?|grpc)?(:{LABEL})?(/|/[!-.0-~][!-~]*)?"
     )
-    yield _annotation(
+    yield annotation_rule(
         "check",
-        f"{formed} && ({_matches('variables.checked', f'|{_NUMBER}')} || {_is_port_name('variables.checked')})",
+        f"{formed} && ({matches('variables.checked', f'|{_NUMBER}')} || {_is_port_name('variables.checked')})",
         "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health. "
         "A port is a number, or the name of a port of a container",
     )
-    yield _annotation(
-        "tags",
-        "!['[', '- '].exists(list, variables.tags.trim().startsWith(list))",
-        "tags between commas, without the brackets or dashes of a YAML list, such as v2, public; or one on each line",
-    )
-    pair = _matches("item", "[a-zA-Z0-9_-]{1,128} *=.*")
-    short = "size(bytes(item.split('=', 2)[1].trim())) <= 512"
-    yield _annotation(
-        "meta",
-        f"size({pairs}) <= {_MOST_PAIRS} && {pairs}.all(item, {pair} && {short} && !item.startsWith('consul-'))",
-        f"at most {_MOST_PAIRS} pairs between commas, such as version=2, team=shop; or one on each line. A key has "
-        "letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
-    )
-    unusable = _matches("variables.account", f"default|{naming.reserved_services}")
-    yield _validation(
-        f"!({_REGISTERS}) || {_matches('variables.account', LABEL)} && !{unusable}",
+    yield from list_errors(_MOST_PAIRS)
+    unusable = matches("variables.account", f"default|{naming.reserved_services}")
+    yield rule(
+        f"!({_REGISTERS}) || {matches('variables.account', LABEL)} && !{unusable}",
         f"'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of "
         f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT}, "
         f"{naming.login} or NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
@@ -160,38 +146,38 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validatio
 
 def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validation]:
     """Yield the validations without which a pod could not join the mesh, or would only seem to."""
-    yield _validation(
+    yield rule(
         f"!variables.meshed || {is_in(namespaces)}",
         f"'annotation {MESH} cannot be used in the namespace ' + request.namespace + ': add it to the setting "
         f"meshNamespaces of the Consul cluster in the namespace {naming.namespace}'",
     )
-    yield _validation(
+    yield rule(
         "!variables.meshed || !variables.pod.spec.?hostNetwork.orValue(false)",
         f"'hostNetwork = true cannot be used with the annotation {MESH}: the whole node could use its upstreams'",
     )
     envoys = f"{MESH_PORT}|{STATUS_PORT}"
-    yield _annotation(
+    yield annotation_rule(
         "port",
-        f"!variables.meshed || {_matches('variables.port.trim()', '[a-z0-9-]*')} "
-        f"&& !variables.numbers.exists(item, {_matches('item', envoys)})",
+        f"!variables.meshed || {matches('variables.port.trim()', '[a-z0-9-]*')} "
+        f"&& !variables.numbers.exists(item, {matches('item', envoys)})",
         f"in the mesh one port, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
     )
-    upstreams = _plain_items("mesh")
+    upstreams = plain_items("mesh")
     port = "item.split(':')[1].trim()"
     # A check of Envoy's own ports would pass although the application is dead.
     checked = _number("variables.checked")
-    yield _annotation(
+    yield annotation_rule(
         "check",
-        f"!variables.meshed || !{_matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
+        f"!variables.meshed || !{matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
         f"&& {port} != '' && {port} == {checked})",
         f"in the mesh a port of the application, but not {MESH_PORT}, {STATUS_PORT} or that of an upstream",
     )
     counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
-    formed = f"{_matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
-    reserved = _matches("item", f"({naming.reserved_services}) *:.*")
-    free = f"!{_matches(port, envoys)} && !({port} in variables.numbers) && !{reserved}"
+    formed = f"{matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
+    reserved = matches("item", f"({naming.reserved_services}) *:.*")
+    free = f"!{matches(port, envoys)} && !({port} in variables.numbers) && !{reserved}"
     same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
-    yield _annotation(
+    yield annotation_rule(
         "mesh",
         f"!variables.meshed || variables.mesh.trim().lowerAscii() == 'true' || {counted} "
         f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
@@ -201,18 +187,18 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     )
     yield from _named_upstream_errors(naming)
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
-    yield _validation(
+    yield rule(
         f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
         f"'the pod has the annotation {MESH}, but has no Envoy: try again when pulumi up has ended. If you "
         "add sidecars yourself, use those of mesh_sidecar, with its labels. If the pod is a copy of another, remove "
         "the containers and volumes consul-*'",
     )
     # The label closes the pod's ports.
-    yield _validation(
+    yield rule(
         f"!({joins_mesh('variables.pod.?metadata.labels.orValue({})')}) || variables.meshed || variables.hasEnvoy",
         f"'label {MESH} cannot be used: it closes the ports of the pod, and adds no Envoy. Write it as an annotation'",
     )
-    yield _validation(
+    yield rule(
         "variables.meshed || variables.mesh == '' || !variables.hasEnvoy",
         f"'annotation {MESH} = false cannot be used with the container {ENVOY}. If the pod is a copy of another, "
         f"remove the containers and volumes consul-*, and the label {MESH}'",
@@ -221,15 +207,15 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
 
 def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
     """Yield the validations without which a call by a usual name would miss its upstream."""
-    yield _validation(
+    yield rule(
         "variables.meshed || variables.upstreams.trim() == ''",
         f"'annotation {UPSTREAMS} cannot be used outside the mesh: add the annotation {MESH}: \"true\"'",
     )
     port, services = "item[size(item) - 1]", "(variables.named + variables.local)"
-    yield _annotation(
+    yield annotation_rule(
         "upstreams",
-        f"size(variables.named) == size({_plain_items('upstreams')}) && size({services}) <= {_MOST_UPSTREAMS} "
-        f"&& variables.named.all(item, !{_matches('item[0]', naming.reserved_services)} "
+        f"size(variables.named) == size({plain_items('upstreams')}) && size({services}) <= {_MOST_UPSTREAMS} "
+        f"&& variables.named.all(item, !{matches('item[0]', naming.reserved_services)} "
         f"&& !({port} in ['{MESH_PORT}', '{STATUS_PORT}']) && {services}.exists_one(other, other[0] == item[0]))",
         "the names and ports that the application calls, such as db:5432, api:80, cart.billing:80: SERVICE:PORT or "
         f"SERVICE.NAMESPACE:PORT. Each service stands once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
@@ -241,7 +227,7 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
 def _shared_port(upstreams: str, annotation: str, verdict: str) -> Validation:
     """Return the validation that the application listens at no port of an upstream. Linux would refuse the second."""
     shared = f"variables.{upstreams}.filter(item, item[size(item) - 1] in variables.listened)"
-    return _validation(
+    return rule(
         f"!variables.meshed || size({shared}) == 0",
         f"{shared}.map(item, 'annotation {annotation}: the port ' + item[size(item) - 1] + ' of ' + item[0] + "
         f"' {verdict}: the pod itself listens at it, and Envoy would take it first. Let the application listen at "
@@ -254,23 +240,23 @@ def warnings() -> Iterator[Validation]:
     known = [f"{PREFIX}{name}" for name in ANNOTATIONS]
     ours = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}') && key != '{CONTAINERS}')"
     unknown = f"{ours}.filter(key, !(key in {known}))"
-    yield _validation(
+    yield rule(
         f"size({unknown}) == 0",
         f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'",
     )
     own = "object.metadata.?annotations.orValue({})"
-    yield _validation(
+    yield rule(
         f"{_REGISTERS} || !{known}.exists(key, key != '{MESH}' && (key in variables.annotations || key in {own}))",
         f"'no pod is registered with Consul: the pod, or the pod template, needs the annotation {PORT}'",
     )
-    yield _validation(
+    yield rule(
         f"variables.meshed || !({joins_mesh(own)})",
         f"'no pod is in the mesh: the pod template needs the annotation {MESH}'",
     )
     labelled = f"{known}.filter(key, key != '{MESH}' && key in variables.pod.?metadata.labels.orValue({{}}))"
-    yield _validation(f"size({labelled}) == 0", f"'label ' + {labelled}[0] + ' is ignored: write it as an annotation'")
+    yield rule(f"size({labelled}) == 0", f"'label ' + {labelled}[0] + ' is ignored: write it as an annotation'")
     left = f"{[*_OF_THE_CHART]}.filter(key, variables.annotations[?key].orValue('false') != 'false')"
-    yield _validation(
+    yield rule(
         f"variables.meshed || size({left}) == 0",
         f"'annotation ' + {left}[0] + ' is ignored, and the pod gets no Envoy: use the annotation {MESH}'",
     )
@@ -279,7 +265,7 @@ def warnings() -> Iterator[Validation]:
         "variables.containers.filter(each, each.?readinessProbe.exec.hasValue() "
         "|| each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())"
     )
-    yield _validation(
+    yield rule(
         f"!({_HAS_PORT}) || variables.check.trim() != '' || size({unfollowed}) == 0",
         f"'Consul cannot follow the readiness probe of the container ' + string({unfollowed}[0].name) + ', which has "
         f"a command or a host, so the pod gets calls while it is not ready. Set the annotation {PREFIX}check'",
@@ -300,39 +286,3 @@ def _ports_named(text: str) -> str:
     found = f"each.?ports.orValue([]).filter(port, port.?name.orValue(' ') == {text})"
     numbers = f"variables.containers.map(each, {found}).filter(ports, size(ports) > 0)"
     return f"{numbers}.map(ports, string(ports[0].containerPort))"
-
-
-def _items(name: str) -> str:
-    """Return the expression for an annotation's lines or, if it has only one, its parts between commas."""
-    return _trimmed(f"variables.{name}.split(variables.{name}.matches({json.dumps(_SECOND_LINE)}) ? '\\n' : ',')")
-
-
-def _plain_items(name: str) -> str:
-    """Return the expression for an annotation's parts between commas and line breaks."""
-    return _split(f"variables.{name}")
-
-
-def _split(text: str) -> str:
-    return _trimmed(f"{text}.replace('\\n', ',').split(',')")
-
-
-def _trimmed(parts: str) -> str:
-    """Return the expression for a list with each string trimmed, and without empty strings."""
-    return f"{parts}.map(part, part.trim()).filter(part, part != '')"
-
-
-def _matches(text: str, pattern: str) -> str:
-    return f"{text}.matches({json.dumps(f'^({pattern})$')})"
-
-
-def _annotation(name: str, valid: str, allowed: str) -> Validation:
-    # Kubernetes drops a message that has a line break, or more than 5 KiB.
-    value = f"(size(variables.{name}) > 200 ? '(a long text)' : strings.quote(variables.{name}))"
-    return _validation(
-        f"!({_REGISTERS}) || {valid}",
-        f"'annotation {PREFIX}{name} = ' + {value} + ' cannot be used; allowed: {allowed}'",
-    )
-
-
-def _validation(valid: str, message: str) -> Validation:
-    return {"expression": valid, "messageExpression": message}

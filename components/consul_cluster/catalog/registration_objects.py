@@ -1,4 +1,4 @@
-"""The objects with which the pods of other projects register: a ConfigMap for sidecars, and admission policies."""
+"""The objects with which other projects register: a ConfigMap for sidecars, and admission policies."""
 
 import asyncio
 from typing import Any
@@ -6,8 +6,9 @@ from typing import Any
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap
 
-from consul_cluster.catalog.admission import mesh_spec, registering_spec, validating_spec, workload_patch
+from consul_cluster.catalog.admission import mesh_spec, registering_spec, service_spec, validating_spec, workload_patch
 from consul_cluster.catalog.annotation_rules import errors, warnings
+from consul_cluster.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
@@ -15,11 +16,16 @@ from consul_cluster.identity import PROJECT
 from consul_cluster.network.services import Services
 from consul_cluster.trust.authority import Authority
 
-_MISSING_API = (
+_NO_MUTATING_POLICIES = (
     f"{PROJECT}:registerPods = true cannot be used: this Kubernetes has no MutatingAdmissionPolicy in "
     "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.36 or later. Remove the setting. From Kubernetes 1.30 on, "
     "you can instead list the pods' ServiceAccounts in serviceLogins, and add the sidecar to the pods with "
     "consul_cluster.registration_sidecar: docs/applications.md, Without admission policies"
+)
+
+_NO_VALIDATING_POLICIES = (
+    f"{PROJECT}:validateServices = true cannot be used: this Kubernetes has no ValidatingAdmissionPolicy in "
+    "admissionregistration.k8s.io/v1; allowed: Kubernetes 1.30 or later. Set it to false: docs/services.md"
 )
 
 # An API server reads changed policies once a second, and no status says when: Kubernetes'
@@ -67,7 +73,22 @@ def create_registration(
     if meshed:
         _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, annotations, domain), None, last)
     if pulumi.runtime.is_dry_run():
-        pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(*metadata))
+        pulumi.Output.all(mutating, denying, role).apply(lambda metadata: _check_api(_NO_MUTATING_POLICIES, *metadata))
+
+
+def create_service_policies(cluster: Cluster, services: Services, opts: pulumi.ResourceOptions) -> None:
+    """Create the policies that check the annotations of Services. A preview raises RunError if Kubernetes has none."""
+    settings = cluster.settings
+    if not settings.register_services or not settings.validate_services:
+        return
+    refusals = service_spec(settings.client_namespaces, service_errors(cluster.naming, settings.service_logins))
+    denying = _create_policy(cluster, "service-errors", refusals, "Deny", opts)
+    _create_policy(
+        cluster, "service-warnings", service_spec(settings.client_namespaces, service_warnings()), "Warn", opts
+    )
+    if pulumi.runtime.is_dry_run():
+        known = pulumi.Output.all(denying, services.ui.metadata)
+        known.apply(lambda metadata: _check_api(_NO_VALIDATING_POLICIES, *metadata))
 
 
 def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
@@ -81,13 +102,13 @@ def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.Resource
     return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks))
 
 
-def _check_api(policy: Any, *others: Any) -> None:
+def _check_api(message: str, policy: Any, *others: Any) -> None:
     """Raise RunError if Kubernetes has answered a preview with the metadata of other objects, but not of the policy.
 
     If Kubernetes does not know a kind, the provider returns the inputs, which have no UID.
     """
     if policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
-        raise pulumi.RunError(_MISSING_API)
+        raise pulumi.RunError(message)
 
 
 def _create_config(

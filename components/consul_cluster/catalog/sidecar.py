@@ -13,7 +13,8 @@ from pulumi_kubernetes.core.v1 import (
     VolumeProjectionArgsDict,
 )
 
-from consul_cluster.catalog.annotation_rules import ANNOTATIONS, CONTAINERS, PREFIX
+from consul_cluster.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
+from consul_cluster.catalog.cel import PREFIX
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, requirements, variables

@@ -10,7 +10,7 @@ from pydantic import Field
 from consul_cluster.identity import AGENT
 from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME_MAX_CHARACTERS, SUBDOMAIN
 from consul_cluster.settings.problems import NOT_SHOWN
-from consul_cluster.settings.setting import Change, Setting
+from consul_cluster.settings.setting import IN_PLACE, Change, Setting
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.value_types import Host, Label, distinct, only
 
@@ -53,6 +53,14 @@ class CatalogSettings(Topic):
             change=Change("in place, restarts no agent; `false` removes the instances"),
         ),
     ] = False
+    validate_services: Annotated[
+        bool,
+        Setting(
+            purpose="Whether, with `registerServices`, Kubernetes refuses a Service with a wrong annotation",
+            allowed="true or false; false on Kubernetes 1.27 to 1.29",
+            change=IN_PLACE,
+        ),
+    ] = True
     external_services: Annotated[
         ExternalServices,
         Setting(

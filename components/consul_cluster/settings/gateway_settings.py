@@ -48,11 +48,12 @@ def _public_address(host: str) -> str:
 
 def _as_links(value: Any) -> Any:
     """Return a list of services, or a map in which some have no value, as a map."""
-    if isinstance(value, list | tuple) and all(isinstance(each, str) for each in cast("Any", value)):
-        value = dict.fromkeys(cast("Any", value))
-    if isinstance(value, dict):
-        return {service: {} if link is None else link for service, link in cast("dict[Any, Any]", value).items()}
-    return value
+    written = value
+    if isinstance(value, list | tuple) and all(isinstance(each, str) for each in written):
+        written = dict.fromkeys(written)
+    if not isinstance(written, dict):
+        return written
+    return {service: LinkedService() if link is None else link for service, link in cast("Any", written).items()}
 
 
 _HOST_ALLOWED = "a DNS name without a port, such as shop.example.com or *.example.com; or empty for all others"

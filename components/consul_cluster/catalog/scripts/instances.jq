@@ -20,9 +20,9 @@ def port: annotation("port") as $given | (.spec.ports // []) as $ports
       else first($ports[] | select($given == .name or $given == "\(.port)"))
           // refuse("port"; "the name or the number of one of the Service's ports: \($ports | map(.name // .port | tostring) | join(", "))") end;
 
-# Fifty instances must fit into a transaction.
+# Each instance has a copy in a transaction.
 def short($name): annotation($name) as $text
-    | if $text | tojson | utf8bytelength > 4096 then refuse($name; "at most 4 KiB") else $text end;
+    | if $text | length > 4000 then refuse($name; "at most 4000 characters") else $text end;
 
 # Consul allows 64 pairs (validateMetadata in agent/structs/structs.go), and this program adds four.
 def meta: (short("meta") | items) as $pairs

@@ -25,4 +25,6 @@ def by(key): map({key: key, value: .}) | from_entries;
     # A Service with a wrong annotation keeps its instances.
     ($live[] | select($instances[.ID] or $wanted.problems["\(.Meta["k8s-namespace"])/\(.Meta["k8s-service"])"] | not) | [delete_service])
 ]
-| range(0; length; 50) as $first | .[$first:$first + 50] | add
+# Consul allows 128 operations and 512 KiB.
+| (map(tojson | utf8bytelength) | max // 1 | [50, (400000 / . | floor)] | min) as $most
+| range(0; length; $most) as $first | .[$first:$first + $most] | add

@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, PREFIX, UPSTREAMS
+from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, UPSTREAMS
+from consul_cluster.catalog.cel import PREFIX
 from consul_cluster.consul.agent_config import HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod_state import ENDING, pod_state

@@ -45,8 +45,8 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
 def _routes(routes: Sequence[Json]) -> tuple[str, str]:
     if not routes:
         return "Consul has no route for the gateway", "Run pulumi up --refresh"
-    if refused := next(filter(None, map(refusal, routes)), None):
-        return refused, "Correct the route, or the protocol of its service: docs/gateways.md"
+    if refused := [reason for route in routes if (reason := refusal(route))]:
+        return refused[0], "Correct the route, or the protocol of its service: docs/gateways.md"
     return f"Consul uses all {len(routes)}", ""
 
 

@@ -4,14 +4,12 @@ import json
 from collections.abc import Iterator
 from urllib.parse import quote
 
-from consul_cluster.catalog.annotation_rules import PREFIX
+from consul_cluster.catalog.service_rules import SERVICE
 from consul_cluster.catalog.sync import PROBLEMS_FILE
 from consul_cluster.operations.explain.facts import Json
 from consul_cluster.operations.explain.findings import Finding
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
-
-_ANNOTATION = f"{PREFIX}service"
 
 
 def service_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
@@ -31,10 +29,10 @@ def service_problems(server: Server) -> dict[str, str]:
 
 
 def _annotation(service: Json) -> tuple[str, str]:
-    value = service["metadata"].get("annotations", {}).get(_ANNOTATION, "false").strip()
+    value = service["metadata"].get("annotations", {}).get(SERVICE, "false").strip()
     if value.lower() == "false":
-        return "the Service does not ask for a registration", f'Give it the annotation {_ANNOTATION}: "true"'
-    return f"{_ANNOTATION} = {value}", ""
+        return "the Service does not ask for a registration", f'Give it the annotation {SERVICE}: "true"'
+    return f"{SERVICE} = {value}", ""
 
 
 def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[str, str]:

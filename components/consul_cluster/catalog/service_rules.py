@@ -1,0 +1,90 @@
+"""The annotations with which a Service is registered, and their rules as CEL expressions. Pure.
+
+scripts/instances.jq checks the same values, for Services that no policy has seen.
+"""
+
+import json
+from collections.abc import Iterator, Sequence
+
+from consul_cluster.catalog.cel import PREFIX, Validation, annotation_rule, list_errors, matches, rule, text_errors
+from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.naming import Naming
+from consul_cluster.settings.kubernetes_syntax import LABEL
+
+SERVICE = f"{PREFIX}service"
+_ANNOTATIONS = ("service", "port", "address", "tags", "meta")
+
+# The limits of instances.jq.
+_MOST_CHARACTERS = 4000
+_MOST_PAIRS = 60
+
+_OWN = "object.metadata.?annotations.orValue({})"
+_USED = [
+    *(f"{_OWN}[?'{PREFIX}{name}'].orValue('')" for name in _ANNOTATIONS),
+    "object.spec.type",
+    "object.spec.?ports.orValue([])",
+]
+
+CHANGES_INSTANCES = " || ".join(
+    ["oldObject == null", *(f"{each} != {each.replace('object', 'oldObject')}" for each in _USED)]
+)
+"""Whether a request creates a Service or changes what the rules read. Nothing else may be refused."""
+
+SERVICE_VARIABLES = {
+    "annotations": _OWN,
+    **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in _ANNOTATIONS},
+    "given": "variables.service.trim().lowerAscii()",
+    "registers": f"'{SERVICE}' in variables.annotations && variables.given != 'false'",
+    "name": "variables.given == 'true' ? object.metadata.name : variables.given",
+}
+"""The expressions that the rules use by name. Each may use those before it."""
+
+
+def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation]:
+    """Yield the validations without which a Service could not be registered. `logins` are those of serviceLogins."""
+    yield from text_errors(_ANNOTATIONS, _MOST_CHARACTERS)
+    yield annotation_rule(
+        "service",
+        f"{matches('variables.name', LABEL)} && !{matches('variables.name', naming.reserved_services)}",
+        f"true, false, or a name of at most 63 letters, digits and -, but not {AGENT}, {naming.login} or "
+        "NAME-sidecar-proxy",
+    )
+    owners, suffix = json.dumps([*logins]), "'/' + variables.name"
+    yield annotation_rule(
+        "service",
+        f"request.namespace + {suffix} in {owners} || !{owners}.exists(each, each.endsWith({suffix}))",
+        "a name that the setting serviceLogins does not reserve for another namespace",
+    )
+    yield rule(
+        "!variables.registers || object.spec.type != 'ExternalName'",
+        f"'annotation {SERVICE} cannot be used with the type ExternalName: use the setting externalServices'",
+    )
+    yield annotation_rule(
+        "port",
+        "variables.port.trim() == '' || object.spec.?ports.orValue([])"
+        ".exists(each, variables.port.trim() in [each.?name.orValue(''), string(each.port)])",
+        "the name or the number of one of the ports of the Service, not of its pods",
+    )
+    yield annotation_rule(
+        "address",
+        "variables.address.trim().lowerAscii() in "
+        "['', 'pods'] + (object.spec.type == 'LoadBalancer' ? ['load-balancer'] : [])",
+        "pods, or load-balancer for a Service of the type LoadBalancer",
+    )
+    yield from list_errors(_MOST_PAIRS)
+
+
+def service_warnings() -> Iterator[Validation]:
+    """Yield the validations that find likely mistakes."""
+    known = [f"{PREFIX}{name}" for name in _ANNOTATIONS]
+    ours = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}'))"
+    unknown = f"{ours}.filter(key, !(key in {known}))"
+    yield rule(
+        f"size({unknown}) == 0", f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'"
+    )
+    meant = f"size({ours}) > 0 || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
+    of_the_chart = "variables.annotations[?'consul.hashicorp.com/service-sync'].orValue('false') != 'false'"
+    yield rule(
+        f"'{SERVICE}' in variables.annotations || !({meant} || {of_the_chart})",
+        f"'the Service is not registered with Consul: it needs the annotation {SERVICE}'",
+    )
