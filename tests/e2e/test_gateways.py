@@ -40,7 +40,8 @@ DEPLOYMENTS = ("consul-door-gateway", "consul-terminating-gateway")
 ROUTES = [
     {"service": "http-store"},
     {"host": "old.test", "service": "legacy"},
-    {"host": "*.old.test", "path": "/ready", "service": "legacy"},
+    {"host": "old.test", "path": "/health", "service": "http-store"},
+    {"host": "a.old.test", "path": "/ready", "service": "legacy"},
 ]
 LISTENERS = [
     {"port": 80, "routes": ROUTES},
@@ -116,6 +117,7 @@ def states(consul: Consul, deployment: str) -> list[bool]:
 
 def test_routes_lead_by_host_and_path(gated: Stack, mesh: Consul) -> None:
     assert mesh.run("caller", *CURL, "--header", "Host: old.test", DOOR) == "legacy\n"
+    assert mesh.run("caller", *CURL, "--header", "Host: old.test", f"{DOOR}/health") == "ok\n"
     for path, code in (("ready", "200"), ("other", "404")):
         assert status(mesh, f"{DOOR}/{path}", "--header", "Host: a.old.test:80") == code
     assert {status(mesh, f"{DOOR}:{port}/health") for port in (80, 5432)} == {"200"}

@@ -77,7 +77,7 @@ def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
             for route in listener.routes
             if route.host == host
         ]
-        own = f"{name}_{host.removeprefix('*').replace('.', '_')}".removesuffix("_")
+        own = f"{name}_{host.replace('.', '_')}".removesuffix("_")
         hosts = {"Hostnames": [host]} if host else {}
         yield {"Kind": "http-route", "Name": own, "Parents": [parent], "Rules": rules, **hosts}
 

@@ -56,10 +56,10 @@ def _as_links(value: Any) -> Any:
     return {service: LinkedService() if link is None else link for service, link in cast("Any", written).items()}
 
 
-_HOST_ALLOWED = "a DNS name without a port, such as shop.example.com or *.example.com; or empty for all others"
+_HOST_ALLOWED = "a DNS name without a port or *, such as shop.example.com; or empty for all other hosts"
 _RouteHost = Annotated[
     Host,
-    matching(rf"((\*\.)?{SUBDOMAIN})?", _HOST_ALLOWED, 253),
+    matching(f"({SUBDOMAIN})?", _HOST_ALLOWED, 253),
     only(lambda host: not host.rpartition(".")[2].isdigit(), _HOST_ALLOWED),
 ]
 _Prefix = Annotated[Word, matching(r"/[-\w./~%:@+]*", "the beginning of a path, such as /api/, without * or ?", 1024)]
