@@ -10,6 +10,8 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
+from consul_cluster.catalog.sidecar import container_name
+from consul_cluster.naming import Naming
 from tests.support.applications import account, application, instances
 from tests.support.consul import Consul, wait_for
 from tests.support.faults import Scene, killed
@@ -140,8 +142,9 @@ def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scen
 
 
 def test_a_gateway_reaches_no_server(scene: Scene) -> None:
+    sidecar = container_name(Naming("consul", NAMESPACE))
     for deployment in DEPLOYMENTS:
-        curl = ("exec", f"deployment/{deployment}", "--container=consul-register", "--", *CURL, "--insecure")
+        curl = ("exec", f"deployment/{deployment}", f"--container={sidecar}", "--", *CURL, "--insecure")
         assert "timed out" in scene.consul.kubectl(*curl, "https://consul-ui:8501/ui/", check=False).lower()
 
 

@@ -26,6 +26,11 @@ def secret_dir(user: int | str) -> str:
     return f"/consul/secrets/{user}"
 
 
+def listener_name(gateway: str, listener: GatewayListener) -> str:
+    """Return the name of a listener's certificate and TCP route, with which the names of its HTTP routes begin."""
+    return f"{gateway}_{listener.port}"
+
+
 def known_kinds(*images: str) -> list[str]:
     """Return the kinds of config entries that each image of Consul knows. An unknown version counts as new."""
     old = any(() < tag_version(image) < CERTIFICATE_FILES for image in images)
@@ -53,7 +58,7 @@ def _linked(service: str, link: LinkedService) -> dict[str, str]:
 
 
 def _certificate(gateway: str, listener: GatewayListener) -> dict[str, str]:
-    return {"Kind": CERTIFICATE, "Name": f"{gateway}_{listener.port}"}
+    return {"Kind": CERTIFICATE, "Name": listener_name(gateway, listener)}
 
 
 def _listener(gateway: str, listener: GatewayListener) -> dict[str, Any]:
@@ -68,7 +73,7 @@ def _protocol(listener: GatewayListener) -> str:
 def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
     """Yield a listener's TCP route, or an HTTP route for each host. A change of one host writes no other's entry."""
     parent = {"Kind": "api-gateway", "Name": gateway_service(gateway), "SectionName": f"port-{listener.port}"}
-    name = f"{gateway}_{listener.port}"
+    name = listener_name(gateway, listener)
     if listener.service:
         yield {"Kind": "tcp-route", "Name": name, "Parents": [parent], "Services": [{"Name": listener.service}]}
     for host in dict.fromkeys(route.host for route in listener.routes):

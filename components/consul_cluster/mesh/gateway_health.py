@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consul_cluster.consul.agent_config import MESH_PORT
-from consul_cluster.consul.gateway_entries import secret_dir
+from consul_cluster.consul.gateway_entries import listener_name
 from consul_cluster.mesh.envoy import envoy_bootstrap
 from consul_cluster.settings import Settings
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
@@ -48,7 +48,8 @@ def _complete(gateway: str, settings: Settings) -> Iterator[_Sign]:
     for listener in settings.api_gateways[gateway].listeners if gateway in settings.api_gateways else ():
         yield _listens(listener.port)
         if listener.tls_secret:
-            yield _Sign("/certs", f"{secret_dir(listener.port)}/")
+            loaded = f"sds.{listener_name(gateway, listener)}.update_success"
+            yield _Sign(f"/stats?usedonly&filter={loaded}", loaded)
 
 
 def _checking(admin: dict[str, Any], name: str, sign: _Sign) -> dict[str, Any]:

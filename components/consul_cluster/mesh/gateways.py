@@ -29,6 +29,9 @@ from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_G
 
 _REPLICAS = 2
 
+# Kubernetes restarts an Envoy that does not serve after this time. It reads a Secret that it has refused only then.
+_START_SECONDS = 60
+
 # How long a stopping gateway goes on. Kubernetes kills it after 30 s.
 _DRAIN_SECONDS = 20
 
@@ -121,7 +124,10 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     }
     register["lifecycle"]["pre_stop"]["exec_"]["command"][-1] += f"; {_DRAIN}"
     del envoy["restart_policy"], envoy["startup_probe"]["tcp_socket"]
-    envoy["startup_probe"]["http_get"] = {"path": STARTED_PATH, "port": STATUS_PORT}
+    envoy["startup_probe"] |= {
+        "http_get": {"path": STARTED_PATH, "port": STATUS_PORT},
+        "failure_threshold": _START_SECONDS,
+    }
     envoy |= {
         "lifecycle": sleep_before_stop(_DRAIN_SECONDS),
         "liveness_probe": {"http_get": {"path": _ALIVE_PATH, "port": STATUS_PORT}, "timeout_seconds": 5},

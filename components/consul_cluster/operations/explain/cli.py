@@ -9,7 +9,7 @@ import typer
 from consul_cluster.operations.explain.facts import gather
 from consul_cluster.operations.explain.findings import as_lines, findings, up_to_failure
 from consul_cluster.operations.explain.gateway_steps import gateway_steps
-from consul_cluster.operations.explain.services import service_steps
+from consul_cluster.operations.explain.service_steps import service_steps
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.server import server_of

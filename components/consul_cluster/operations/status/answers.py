@@ -16,7 +16,7 @@ from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program
-from consul_cluster.operations.explain.services import service_problems
+from consul_cluster.operations.explain.service_steps import service_problems
 from consul_cluster.operations.gateway_routes import refusal, routes_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
