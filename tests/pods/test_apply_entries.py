@@ -120,12 +120,17 @@ def test_every_kind_is_written_once_and_deleted(agent: Agent) -> None:
         {"kind": "proxy-defaults", "config": {"protocol": "http"}, "access_logs": {"type": "stderr"}},
         {"Kind": "mesh", "TLS": {"Incoming": {"TLSMinVersion": "TLSv1_3"}}},
     ]
-    written = agent.applied(*entries, meshAccessLogs=True)
-    assert [entry["Kind"] for entry in written.values()] == [*KINDS]
+    ports = [{"port": 443, "tlsSecret": "tls", "routes": [{"service": "next"}]}, {"port": 5432, "service": "db"}]
+    others = {"meshAccessLogs": True, "apiGateways": {"door": {"listeners": ports}}}
+    written = agent.applied(*entries, **others)
+    assert [*dict.fromkeys(entry["Kind"] for entry in written.values())] == [*KINDS]
+    assert agent.allows("door_gateway", "db")
     assert all(entry["Meta"].items() >= MARK.items() for entry in written.values())
     assert written["service-defaults/db"]["Meta"]["team"] == 'a "b" \\ ü\n'
     assert written["proxy-defaults/global"]["AccessLogs"] == {"Enabled": True, "Type": "stderr"}
-    assert agent.applied(*entries, meshAccessLogs=True) == written
+    # Consul adds a status to a gateway and to its routes, so it takes each write of them for a change.
+    again = agent.applied(*entries, **others)
+    assert all(again[name] == entry for name, entry in written.items() if "Status" not in entry)
     assert agent.applied() == {}
 
 

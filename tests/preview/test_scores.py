@@ -20,6 +20,9 @@ EVERYTHING = {
     "meshNamespaces": ["shop"],
     "peers": {"west": {"namespace": "west", "exports": ["web"]}},
     "peerSilenceSeconds": 60,
+    "registerServices": True,
+    "apiGateways": {"door": {"listeners": [{"port": 443, "service": "web", "tlsSecret": "door"}]}},
+    "terminatingGateway": {"billing": {}},
 }
 DIGEST = f"hashicorp/consul:1.22.7@sha256:{'0' * 64}"
 

@@ -1,1 +1,1 @@
-"""The service mesh: Envoy, the mesh gateway, and what HashiCorp's Helm chart needs."""
+"""The service mesh: Envoy, the gateways, and what HashiCorp's Helm chart needs."""

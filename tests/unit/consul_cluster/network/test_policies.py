@@ -204,9 +204,28 @@ def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, 
     exporting = development(**mesh, peers={"west": where | {"exports": ["web"]}}, peer_silence_seconds=60)
     assert allowed(exporting) - allowed(without) == {
         f"{callers} -> mesh-gateway 20000",
-        "clients -> mesh-gateway 20000,20001",
+        "clients -> mesh-gateway 20001",
         "mesh-gateway -> clients 8501,8503",
         "mesh-gateway -> shop 20000",
         "peer-watch -> servers 8501",
         *(f"{caller} -> {dns} 53" for caller in ("mesh-gateway", "peer-watch") for dns in DNS),
+    }
+
+
+def test_gateways_and_the_sync_have_only_their_connections() -> None:
+    mesh = SHOP | {"mesh_namespaces": ("shop",), "register_pods": True}
+    external = {"db": ["10.1.0.5:5432"], "billing": ["billing.example.com:443"], "unlinked": ["10.1.0.6:80"]}
+    door = {"door": {"listeners": [{"port": 5432, "service": "db"}]}}
+    gated = development(**mesh, external_services=external, api_gateways=door, terminating_gateway=["db", "billing"])
+    gateways = ("door-gateway", "terminating-gateway")
+    assert allowed(gated) - allowed(development(**mesh)) == {
+        "anybody -> door-gateway 5432",
+        "door-gateway -> shop 20000",
+        *(f"{caller} -> terminating-gateway 20000" for caller in ("door-gateway", "shop")),
+        "terminating-gateway -> 10.1.0.5/32 5432",
+        "terminating-gateway -> anybody 443",
+        *(f"{gateway} -> clients 8501,8503" for gateway in gateways),
+        *(f"clients -> {gateway} 20001" for gateway in gateways),
+        "sync -> servers 8501",
+        *(f"{caller} -> {dns} 53" for caller in (*gateways, "sync") for dns in DNS),
     }

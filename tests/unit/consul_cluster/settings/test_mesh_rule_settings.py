@@ -26,7 +26,7 @@ API = {"Kind": "service-defaults", "Name": "api"}
         ("configEntries", [{"Name": "api"}], "[0] cannot be used: it has no Kind"),
         ("configEntries", [{"Kind": "service-router"}], "it has no Name"),
         ("configEntries", [{"kind": "ServiceRouter"}], '.kind = "ServiceRouter" cannot be used; write service-router'),
-        ("configEntries", [{"Kind": "inline-certificate"}], "allowed: exported-services, "),
+        ("configEntries", [{"Kind": "inline-certificate"}], "allowed: api-gateway, exported-services, "),
         ("configEntries", [{"apiVersion": "consul.hashicorp.com/v1alpha1"}], "it is a Kubernetes resource"),
         ("configEntries", [API | {"Name": "*"}], '[0].Name = "*" cannot be used; allowed: lower-case'),
         ("configEntries", [API | {"Name": "a b"}], "allowed: lower-case"),

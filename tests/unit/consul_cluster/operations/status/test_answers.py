@@ -86,7 +86,7 @@ def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
 
 
 def test_only_a_deployment_for_peers_must_have_a_pod_beside_the_agents(answers: dict[str, Any]) -> None:
-    found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, CLUSTER.naming.gateway]))
+    found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, CLUSTER.naming.gateway("mesh")]))
     (problem,) = found.workload_problems
     assert problem.startswith("The Deployment consul-mesh-gateway has no pod")
 
@@ -140,4 +140,4 @@ def test_another_kubernetes_cluster_is_an_error(monkeypatch: pytest.MonkeyPatch)
 
     monkeypatch.setattr(Server, "kubectl", kubectl)
     with pytest.raises(OperationError, match="current context has no pod of the cluster consul in the namespace shop"):
-        ask("blue", replace(CLUSTER, deployments=[CLUSTER.naming.gateway]))
+        ask("blue", replace(CLUSTER, deployments=[CLUSTER.naming.gateway("mesh")]))
