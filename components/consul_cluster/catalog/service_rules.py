@@ -62,7 +62,7 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
     yield annotation_rule(
         "port",
         "variables.port.trim() == '' || object.spec.?ports.orValue([])"
-        ".exists(each, variables.port.trim() in [each.?name.orValue(''), string(each.port)])",
+        ".exists(each, variables.port.trim() in [string(each.?name.orValue('')), string(each.port)])",
         "the name or the number of one of the ports of the Service, not of its pods",
     )
     yield annotation_rule(
