@@ -140,7 +140,7 @@ class Consul:
     def run(self, pod: str, *command: str, check: bool = True, stdin: str | None = None) -> str:
         """Run a command in a pod and return what it prints. If `stdin` does not arrive, send it once more."""
         if stdin is None:
-            return self.kubectl("exec", pod, "--", *command, check=check)
+            return self.kubectl("exec", "--quiet", pod, "--", *command, check=check)
         send = partial(self.kubectl, "exec", "-i", pod, "--", *_WITH_INPUT, *command, check=check, stdin=f"\n{stdin}")
         printed = send()
         return send() if printed.startswith(_LOST) else printed
