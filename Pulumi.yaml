@@ -199,7 +199,7 @@ config:
         memory: 64Mi
   chartNamespace:
     type: string
-    description: The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
+    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
     default: ''
   registerServices:
     description: Whether the endpoints of Services in `clientNamespaces` with the annotation `consul-cluster/service` become instances in Consul
@@ -240,7 +240,7 @@ config:
     description: Whether the mesh's proxies log each connection or request
     default: false
   apiGateways:
-    description: The gateways that lead calls from outside into the mesh. Each gets the intentions for its routes
+    description: The gateways that route calls from outside into the mesh. Each gets the intentions for its routes
     default: {}
   terminatingGateway:
     description: The services outside the mesh that pods in it may call, through a gateway that checks intentions

@@ -29,7 +29,7 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         *unknown_services(naming, settings),
         *unusable_names(naming, settings),
         *unusable_entries(naming, settings),
-        *unusable_gateways(settings),
+        *unusable_gateways(settings, update.confirmed.get("image", "")),
         *shared_namespace(settings),
         *outdated_envoys(naming, settings, update),
         *unusable_cas(settings, _signed_names(naming, settings), now),

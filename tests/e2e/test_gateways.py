@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from consul_cluster.catalog.sidecar import container_name
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application, instances
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul, client_names, wait_for
 from tests.support.faults import Scene, killed
 from tests.support.mesh import (
     CURL,
@@ -137,7 +137,8 @@ def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scen
     wait_for("denial", lambda: status(mesh, "legacy:7000") == "403", 20)
     assert status(mesh, "secure:7000/health") != "200"
     scene.update(**before)
-    wait_for("answers", lambda: status(mesh, "legacy:7000") + status(mesh, "secure:7000/health") == "200200", 40)
+    # Each open connection answers once more by the old intention.
+    wait_for("answers", lambda: status(mesh, "{legacy,secure}:7000/health?[1-5]").count("200") == 10, 40)
     assert scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname") == pods
 
 
@@ -178,6 +179,8 @@ def test_a_gateway_that_serves_nothing_is_not_healthy(scene: Scene) -> None:
     )
     assert (states(consul, DEPLOYMENTS[1]), instances(consul, "terminating_gateway")) == ([False, False], [])
     consul.consul(*policy, stdin=rules)
+    # A client keeps what Consul has told it for a token.
+    clients_restarted(scene)
     gateways_replaced(scene)
 
 
@@ -188,8 +191,11 @@ def gateways_replaced(scene: Scene) -> None:
 
 
 def client_killed(scene: Scene) -> None:
-    for gateway in ("door_gateway", "terminating_gateway"):
-        killed(scene, instances(scene.consul, gateway)[0]["Node"]["Node"])
+    for client in sorted(client_names(3)):
+        before = scene.consul.restarts("client")[client]
+        killed(scene, client)
+        wait_for("restart", lambda name=client, count=before: scene.consul.restarts("client")[name] > count)
+        scene.consul.kubectl("wait", "--for=condition=Ready", f"pod/{client}", "--timeout=90s")
         scene.consul.wait_healthy()
 
 
@@ -203,7 +209,7 @@ def listener_and_route_added_and_removed(scene: Scene) -> None:
 CHANGES: dict[str, Callable[[Scene], object]] = {
     "rollout": gateways_replaced,
     "change of routes": listener_and_route_added_and_removed,
-    "client killed": client_killed,
+    "each client killed": client_killed,
     "each client restarted": clients_restarted,
     "rotation of the tokens": rotated("tokens"),
     "rotation of the CA": rotated("ca"),

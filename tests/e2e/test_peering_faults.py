@@ -24,6 +24,7 @@ from tests.support.peers import (
     sites,
     ticking,
 )
+from tests.support.services import apply, endpoints, service
 from tests.support.sites import explained
 from tools import toolchain
 from tools.devcluster import faults
@@ -215,22 +216,25 @@ def test_the_command_names_a_missing_route_to_the_gateways(pair: Pair) -> None:
         assert "the pod west-apps/caller at " in pair.peer()
 
 
+@pytest.mark.parametrize("pair", ["two"], indirect=True)
 def test_behind_a_load_balancer_the_gateways_need_no_route(pair: Pair) -> None:
-    east, west = pair
-    before = east.stack.settings
-    if east.cluster == west.cluster:
-        with east.stack.configured(before | {"meshGatewayAddress": GATEWAY_ADDRESS}):
-            assert "instead of peers.west.namespace" in east.stack.preview(check=False)
-        return
-    with no_call_fails(west.apps):
-        east.update(meshGatewayAddress=GATEWAY_ADDRESS)
+    def wait_for_new_gateways() -> None:
+        east.consul.kubectl("rollout", "status", "deployment/consul-mesh-gateway")
         wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
-    with pods_unreachable(pair), no_call_fails(west.apps):
-        assert "warning" not in pair.peer()
-        for workload in ["deployment/consul-mesh-gateway"] * 3:
-            east.consul.kubectl("rollout", "restart", workload)
-            east.consul.kubectl("rollout", "status", workload)
-            wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
+
+    east, west = pair
+    record = endpoints("mesh", True) | {"endpoints": [{"addresses": [GATEWAY_ADDRESS]}]}
+    apply(west.apps, service("mesh") | {"spec": {"clusterIP": "None"}}, record)
+    # The name follows the IP address, which the load balancer keeps.
+    for address in (GATEWAY_ADDRESS, "mesh.west-apps.svc.cluster.local"):
+        with no_call_fails(west.apps):
+            east.update(meshGatewayAddress=address)
+            wait_for_new_gateways()
+        with pods_unreachable(pair), no_call_fails(west.apps):
+            assert "warning" not in pair.peer()
+            for _ in range(2):
+                east.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
+                wait_for_new_gateways()
     assert "instances of store that Envoy knows" in explained(east.stack, "mesh_gateway", "store")
     east.update(meshGatewayAddress="")
     wait_for_answers(west.apps)

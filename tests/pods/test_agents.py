@@ -8,13 +8,14 @@ import subprocess
 import time
 from pathlib import Path
 
+import httpx
 import pytest
 
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.image import debian_program
-from tests.support.loopback_cluster import SERVERS, LoopbackCluster, loopback_cluster
+from tests.support.loopback_cluster import SERVERS, TOKEN, LoopbackCluster, loopback_cluster
 from tests.support.scripts import write_program
 
 
@@ -123,3 +124,18 @@ def test_a_client_starts_when_a_server_accepts_its_token(running):
     assert log(running, "consul-client-0").startswith("Waiting for a server at https://consul-ui.here.svc:8501: ")
     token.write_text(known)
     wait_for("client", lambda: running.get("catalog/nodes", "consul-client-0"))
+
+
+def test_after_a_crash_a_client_has_only_the_instances_without_a_sidecar(running):
+    client, meta = "consul-client-0", {"pod-name": "web-0"}
+    if client not in running.processes:
+        running.start(client)
+    wait_for("client", lambda: running.get("catalog/nodes", client))
+    meshed = {"ID": "web-0-0123abcd", "Check": {"TTL": "1m"}, "Port": 80, "Connect": {"SidecarService": {}}}
+    for instance in (meshed, {"ID": "web-0"}, {"ID": "web-0-4567abcd"}, {"ID": "own-0123abcd", "Meta": {}}):
+        url, body = f"http://{running.addresses[client]}:8500/v1/agent/service/register", {"Name": "web", "Meta": meta}
+        httpx.put(url, json=body | instance, headers={"X-Consul-Token": TOKEN}, trust_env=False).raise_for_status()
+    assert len(running.get("agent/services", client)) == 5
+    running.kill(client)
+    running.start(client)
+    assert {*wait_for("instances", lambda: running.get("agent/services", client))} == {"web-0", "own-0123abcd"}

@@ -130,7 +130,9 @@ def test_every_kind_is_written_once_and_deleted(agent: Agent) -> None:
     assert written["proxy-defaults/global"]["AccessLogs"] == {"Enabled": True, "Type": "stderr"}
     # Consul adds a status to a gateway and to its routes, so it takes each write of them for a change.
     again = agent.applied(*entries, **others)
-    assert all(again[name] == entry for name, entry in written.items() if "Status" not in entry)
+    for entry in (entry for entry in (*written.values(), *again.values()) if "Status" in entry):
+        del entry["Status"], entry["ModifyIndex"], entry["Hash"]
+    assert again == written
     assert agent.applied() == {}
 
 

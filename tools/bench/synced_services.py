@@ -10,7 +10,7 @@ from tests.support.pods import restricted_namespace, running
 from tests.support.services import addresses, apply, endpoints, service
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import Stack
-from tools.bench.figures import Figure, seconds
+from tools.bench.figures import Figure
 from tools.bench.usage import next_usage
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -53,12 +53,14 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
 
 
 def _delay(shop: Consul, consul: Consul, *, ready: bool) -> float:
-    """Return the seconds from the end of `kubectl apply` until the catalog has the change."""
+    """Return the seconds from the start of `kubectl apply` until the catalog has the change."""
     time.sleep(2)
     index = max(each["ModifyIndex"] for each in consul.api("health/node/consul-sync"))
-    apply(shop, endpoints("many", ready, *[True] * (_ENDPOINTS - 1)))
     query, wanted = f"{_CHANGED}&index={index}&wait=30s", "passing" if ready else "critical"
-    return seconds(lambda: wait_for("change", lambda: consul.api(query)[0]["Status"] == wanted))
+    started = time.monotonic()
+    apply(shop, endpoints("many", ready, *[True] * (_ENDPOINTS - 1)))
+    wait_for("change", lambda: consul.api(query)[0]["Status"] == wanted)
+    return time.monotonic() - started
 
 
 def _transactions(consul: Consul) -> int:

@@ -18,7 +18,7 @@ from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys
 
 # The beginnings of the names of the tokens that are keys of the agents' Secret.
-_MOUNTED = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC)
+_MOUNTED_PREFIXES = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC)
 
 # Key of the ACL Job's ConfigMap, in addition to one key for each policy.
 REVOKED = "revoked"
@@ -110,7 +110,7 @@ def fill_tokens(
         SERVER_ACL: acl_file(SERVER),
         CLIENT_ACL: acl_file(CLIENT),
         MANAGEMENT_TOKEN: token(MANAGEMENT),
-        **{token_file(name): token(name) for name in acl.tokens if name.startswith(_MOUNTED)},
+        **{token_file(name): token(name) for name in acl.tokens if name.startswith(_MOUNTED_PREFIXES)},
     }
     return [fill_secret(cluster.naming.agent_acl, cluster, known_after(after, acl.agents), files, opts)]
 

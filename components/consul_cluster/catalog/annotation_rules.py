@@ -18,10 +18,11 @@ from consul_cluster.catalog.cel import (
     rule,
     split,
     text_errors,
+    unknown_annotations,
 )
 from consul_cluster.catalog.containers import running_containers
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT, ENVOY, PROJECT
+from consul_cluster.identity import AGENT, ENVOY
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
@@ -218,7 +219,7 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
         f"&& variables.named.all(item, !{matches('item[0]', naming.reserved_services)} "
         f"&& !({port} in ['{MESH_PORT}', '{STATUS_PORT}']) && {services}.exists_one(other, other[0] == item[0]))",
         "the names and ports that the application calls, such as db:5432, api:80, cart.billing:80: SERVICE:PORT or "
-        f"SERVICE.NAMESPACE:PORT. Each service stands once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
+        f"SERVICE.NAMESPACE:PORT. Each service appears once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
         f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
     yield _shared_port("named", UPSTREAMS, "cannot be used")
@@ -238,12 +239,7 @@ def _shared_port(upstreams: str, annotation: str, verdict: str) -> Validation:
 def warnings() -> Iterator[Validation]:
     """Yield the validations that find likely mistakes. Such a pod may be meant for a cluster of a later version."""
     known = [f"{PREFIX}{name}" for name in ANNOTATIONS]
-    ours = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}') && key != '{CONTAINERS}')"
-    unknown = f"{ours}.filter(key, !(key in {known}))"
-    yield rule(
-        f"size({unknown}) == 0",
-        f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'",
-    )
+    yield unknown_annotations(known, CONTAINERS)
     own = "object.metadata.?annotations.orValue({})"
     yield rule(
         f"{_REGISTERS} || !{known}.exists(key, key != '{MESH}' && (key in variables.annotations || key in {own}))",

@@ -19,13 +19,13 @@ _INVISIBLE = r"[^\P{Cc}\t\r\n]|[^\PZ ]"
 _SECOND_LINE = r"\n[ \t]*\S"
 
 
-def text_errors(names: Sequence[str], most: int) -> Iterator[Validation]:
+def text_errors(names: Sequence[str], most_characters: int) -> Iterator[Validation]:
     """Yield the validations of the annotations' length and characters."""
     for name in names:
         yield annotation_rule(
             name,
-            f"size(variables.{name}) <= {most} && !variables.{name}.matches({json.dumps(_INVISIBLE)})",
-            f"at most {most} characters, and no invisible ones, such as a no-break space",
+            f"size(variables.{name}) <= {most_characters} && !variables.{name}.matches({json.dumps(_INVISIBLE)})",
+            f"at most {most_characters} characters, and no invisible ones, such as a no-break space",
         )
 
 
@@ -45,6 +45,14 @@ def list_errors(most_pairs: int) -> Iterator[Validation]:
         f"at most {most_pairs} pairs between commas, such as version=2, team=shop; or one on each line. A key has "
         "letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
     )
+
+
+def unknown_annotations(known: Sequence[str], *written_by_policies: str) -> Validation:
+    """Return the validation that each annotation with this project's prefix is one of the `known` keys."""
+    ours = f"key.lowerAscii().startsWith('{PROJECT}') && !(key in {[*known, *written_by_policies]})"
+    unknown = f"variables.annotations.filter(key, {ours})"
+    message = f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'"
+    return rule(f"size({unknown}) == 0", message)
 
 
 def _items(name: str) -> str:

@@ -6,8 +6,17 @@ scripts/instances.jq checks the same values, for Services that no policy has see
 import json
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.catalog.cel import PREFIX, Validation, annotation_rule, list_errors, matches, rule, text_errors
-from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.catalog.cel import (
+    PREFIX,
+    Validation,
+    annotation_rule,
+    list_errors,
+    matches,
+    rule,
+    text_errors,
+    unknown_annotations,
+)
+from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
@@ -50,10 +59,11 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
         "NAME-sidecar-proxy",
     )
     owners, suffix = json.dumps([*logins]), "'/' + variables.name"
-    yield annotation_rule(
-        "service",
-        f"request.namespace + {suffix} in {owners} || !{owners}.exists(each, each.endsWith({suffix}))",
-        "a name that the setting serviceLogins does not reserve for another namespace",
+    yield rule(
+        f"!variables.registers || request.namespace + {suffix} in {owners} "
+        f"|| !{owners}.exists(each, each.endsWith({suffix}))",
+        f"'annotation {SERVICE} = ' + strings.quote(variables.service) + ' cannot be used: the setting serviceLogins "
+        "reserves the name ' + variables.name + ' for another namespace. Write another name in the annotation'",
     )
     yield rule(
         "!variables.registers || object.spec.type != 'ExternalName'",
@@ -76,13 +86,9 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
 
 def service_warnings() -> Iterator[Validation]:
     """Yield the validations that find likely mistakes."""
-    known = [f"{PREFIX}{name}" for name in _ANNOTATIONS]
-    ours = f"variables.annotations.filter(key, key.lowerAscii().startsWith('{PROJECT}'))"
-    unknown = f"{ours}.filter(key, !(key in {known}))"
-    yield rule(
-        f"size({unknown}) == 0", f"'annotation ' + string({unknown}[0]) + ' is ignored; known: {', '.join(known)}'"
-    )
-    meant = f"size({ours}) > 0 || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
+    yield unknown_annotations([f"{PREFIX}{name}" for name in _ANNOTATIONS])
+    ours = f"variables.annotations.exists(key, key.startsWith('{PREFIX}'))"
+    meant = f"{ours} || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
     of_the_chart = "variables.annotations[?'consul.hashicorp.com/service-sync'].orValue('false') != 'false'"
     yield rule(
         f"'{SERVICE}' in variables.annotations || !({meant} || {of_the_chart})",

@@ -1,7 +1,7 @@
 """The config entries of the gateways, and the settings with which one would not serve: docs/gateways.md. Pure."""
 
 from collections.abc import Iterator
-from typing import Any
+from typing import Any, NamedTuple
 
 from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
 from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
@@ -21,9 +21,9 @@ from consul_cluster.settings.validation_errors import as_path
 ConfigEntry = dict[str, Any]
 
 
-def secret_dir(user: int | str) -> str:
-    """Return where a gateway has the Secret of a port or a linked service. Its old pods have their own Secret there."""
-    return f"/consul/secrets/{user}"
+def secret_dir(port_or_service: int | str) -> str:
+    """Return where a gateway mounts a Secret. The path lacks the Secret's name, so old pods work during a rollout."""
+    return f"/consul/secrets/{port_or_service}"
 
 
 def listener_name(gateway: str, listener: GatewayListener) -> str:
@@ -88,45 +88,53 @@ def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
 
 
 def routed_calls(settings: Settings) -> set[tuple[str, str]]:
-    """Return the service of each API gateway with each service that it calls."""
+    """Return each pair of an API gateway's service and a service that it routes to."""
     listeners = settings.listeners()
     return {(gateway_service(name), service) for name, _, listener in listeners for _, service in listener.targets()}
 
 
-def unusable_gateways(settings: Settings) -> Iterator[Problem]:
+def unusable_gateways(settings: Settings, running_image: str = "") -> Iterator[Problem]:
     """Yield a problem for each setting with which a gateway would not serve, or would expose the UI."""
-    for field, path, value, reason in (*_missing(settings), *_listener_faults(settings), *_link_faults(settings)):
-        yield settings.problem(field, value, reason, path)._replace(allowed="")
+    for fault in (*_missing(settings, running_image), *_listener_faults(settings), *_link_faults(settings)):
+        yield settings.problem(fault.field, fault.value, fault.reason, fault.path)._replace(allowed="")
 
 
-_Fault = tuple[str, str, object, str]
+class _Fault(NamedTuple):
+    field: str
+    path: str
+    value: object
+    reason: str
 
 
-def _missing(settings: Settings) -> Iterator[_Fault]:
+def _missing(settings: Settings, running_image: str) -> Iterator[_Fault]:
     for field in ("api_gateways", "terminating_gateway", "mesh_gateway_address"):
         if getattr(settings, field) and not settings.mesh_namespaces:
-            yield field, "", NOT_SHOWN, "a gateway needs a mesh: set meshNamespaces (docs/mesh.md)"
-    if settings.api_gateways and CERTIFICATE not in known_kinds(settings.image):
-        yield "api_gateways", "", NOT_SHOWN, f"they need Consul {dotted(CERTIFICATE_FILES)}: upgrade image first"
+            yield _Fault(field, "", NOT_SHOWN, "a gateway needs a mesh: set meshNamespaces (docs/mesh.md)")
+    if settings.api_gateways and CERTIFICATE not in known_kinds(settings.image, running_image):
+        yield _Fault(
+            "api_gateways", "", NOT_SHOWN, f"they need Consul {dotted(CERTIFICATE_FILES)}: upgrade image first"
+        )
     if address := settings.mesh_gateway_address:
         if not settings.exports:
-            yield "mesh_gateway_address", "", address, "no peer has exports, so there is no mesh gateway: add some"
+            yield _Fault(
+                "mesh_gateway_address", "", address, "no peer has exports, so there is no mesh gateway: add some"
+            )
         for name in (name for name, peer in settings.peers.items() if peer.exports and peer.namespace):
             reason = f"the load balancer admits only addresses of peers: write them instead of peers.{name}.namespace"
-            yield "mesh_gateway_address", "", address, reason
+            yield _Fault("mesh_gateway_address", "", address, reason)
 
 
 def _listener_faults(settings: Settings) -> Iterator[_Fault]:
     for _, path, listener in settings.listeners():
         if listener.port == STATUS_PORT:
-            yield "api_gateways", f"{path}.port", listener.port, "Envoy has its metrics there: use another port"
+            yield _Fault("api_gateways", f"{path}.port", listener.port, "Envoy has its metrics there: use another port")
         for place, service in listener.targets():
             if (found := _protocol_of(service, settings)) == _protocol(listener):
                 continue
             entry = f"{{Kind: service-defaults, Name: {service}, Protocol: {_protocol(listener)}}}"
             remedy = {"http": "write routes for it", "tcp": "write it as the listener's service"}.get(found)
             reason = f"its protocol is {found}: put {entry} into configEntries{f', or {remedy}' if remedy else ''}"
-            yield "api_gateways", path + place, service, reason
+            yield _Fault("api_gateways", path + place, service, reason)
 
 
 def _protocol_of(service: str, settings: Settings) -> str:
@@ -143,4 +151,4 @@ def _link_faults(settings: Settings) -> Iterator[_Fault]:
         for index, address in enumerate(settings.external_services.get(service, ())):
             if host_and_port(address)[1] == HTTPS_PORT:
                 reason = f"port {HTTPS_PORT} has Consul's UI, to which no gateway may lead in production: use another"
-                yield "external_services", f"{as_path(service)}[{index}]", address, reason
+                yield _Fault("external_services", f"{as_path(service)}[{index}]", address, reason)

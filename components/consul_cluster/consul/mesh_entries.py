@@ -9,7 +9,7 @@ from consul_cluster.consul.gateway_entries import ConfigEntry, gateway_entries, 
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
-from consul_cluster.settings.gateway_settings import gateway_service
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.mesh_rule_settings import (
     ANY_SERVICE,
@@ -43,7 +43,7 @@ _PROXY = "-sidecar-proxy"
 
 
 class Mention(NamedTuple):
-    """A service that is the source or the destination of an intention, and its place in a setting."""
+    """A service that an intention or a gateway names, and its place in a setting."""
 
     service: str
     field: str
@@ -123,7 +123,7 @@ def _request(entry: ConfigEntry) -> str:
 
 
 def mentions(settings: Settings) -> Iterator[Mention]:
-    """Yield the sources and destinations of all intentions, except `*` and the services of other clusters."""
+    """Yield the services of all intentions and gateways, except `*` and the services of other clusters."""
     return (mention for mention in _mentions(settings) if mention.service != ANY_SERVICE and not _of_peer(mention))
 
 
@@ -135,6 +135,9 @@ def _mentions(settings: Settings) -> Iterator[Mention]:
     for name, sources in settings.intentions.items():
         yield Mention(name, "intentions", as_path(name))
         yield from (Mention(each, "intentions", f"{as_path(name)}[{index}]") for index, each in enumerate(sources))
+    for _, path, listener in settings.listeners():
+        yield from (Mention(service, "api_gateways", path + place) for place, service in listener.targets())
+    yield from (Mention(name, "terminating_gateway", as_path(name)) for name in settings.terminating_gateway)
     for index, entry in enumerate(settings.config_entries):
         if entry["Kind"] != INTENTIONS:
             continue
@@ -145,10 +148,11 @@ def _mentions(settings: Settings) -> Iterator[Mention]:
 
 
 def listed_services(settings: Settings) -> set[str]:
-    """Return the services that have a token or a login of their own, or that a gateway calls for."""
+    """Return the services that have a token or a login of their own, and those that may come from `consul-sync`."""
     tokens = (entry.partition("/")[0] for entry in settings.service_tokens)
     gateways = map(gateway_service, settings.api_gateways)
-    return {*tokens, *settings.login_services, *gateways, *settings.terminating_gateway}
+    synced = [*settings.external_services, *(settings.terminating_gateway if settings.register_services else ())]
+    return {*tokens, *settings.login_services, *gateways, *synced}
 
 
 def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
@@ -166,6 +170,8 @@ def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
 def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
     """Return why no service in the mesh can have a name, and what to do; or an empty string."""
     if (gateway := service.removesuffix(gateway_service(""))) != service:
+        if gateway in (MESH_GATEWAY, TERMINATING_GATEWAY):
+            return "this gateway keeps the identity of its callers: write the calling service"
         return "" if service in listed else f"apiGateways has no {gateway}: add it there, or remove it here"
     if not re.fullmatch(LABEL, service):
         return f'no service has such a name; allowed: {LABEL_ALLOWED}; or "*" for all'

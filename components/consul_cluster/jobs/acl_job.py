@@ -43,7 +43,7 @@ def entries_environment(settings: Settings, running_image: str = "") -> dict[str
     """Return the variables of apply_entries.sh and apply_peers.sh. The Job runs before an upgrade of the servers."""
     return {
         "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
-        "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image or settings.image)),
+        "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image)),
         "ENTRY_MARK": MARK_TEXT,
         "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
         "REFUSED": str(ENTRIES_REFUSED),

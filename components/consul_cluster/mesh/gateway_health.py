@@ -13,21 +13,21 @@ STARTED_PATH = "/started"
 """The path at which Envoy answers with 200 if it has all ports and certificates of the settings."""
 
 
-class _Sign(NamedTuple):
+class _Expectation(NamedTuple):
     """A text in an answer of Envoy's admin interface."""
 
     path: str
     text: str
 
 
-def _listens(port: int) -> _Sign:
-    return _Sign("/listeners", f":{port}\n")
+def _listens(port: int) -> _Expectation:
+    return _Expectation("/listeners", f":{port}\n")
 
 
-_HAS_A_LISTENER = _Sign("/config_dump?resource=dynamic_listeners&mask=active_state.version_info", "version_info")
+_HAS_A_LISTENER = _Expectation("/config_dump?resource=dynamic_listeners&mask=active_state.version_info", "version_info")
 
 # The terminating gateway listens also without a service. It gets the certificate of each service that it may serve.
-_SERVES = {MESH_GATEWAY: _listens(MESH_PORT), TERMINATING_GATEWAY: _Sign("/certs", "/svc/")}
+_SERVES = {MESH_GATEWAY: _listens(MESH_PORT), TERMINATING_GATEWAY: _Expectation("/certs", "/svc/")}
 
 
 def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
@@ -37,24 +37,28 @@ def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     (admin,) = (cluster for cluster in static["clusters"] if cluster["name"] == "admin")
     (status,) = (listener for listener in static["listeners"] if listener["name"] == "status")
     filters = status["filter_chains"][0]["filters"][0]["typed_config"]["http_filters"]
-    signs = [_SERVES.get(gateway, _HAS_A_LISTENER), *_complete(gateway, settings)]
-    clusters = [_checking(admin, f"serves-{index}", sign) for index, sign in enumerate(signs)]
+    expected = [_SERVES.get(gateway, _HAS_A_LISTENER), *_at_start(gateway, settings)]
+    clusters = [_checking(admin, f"serves-{index}", each) for index, each in enumerate(expected)]
     static["clusters"] += clusters
     filters[:1] = [_answering(filters[0], "/health", clusters[:1]), _answering(filters[0], STARTED_PATH, clusters)]
     return bootstrap
 
 
-def _complete(gateway: str, settings: Settings) -> Iterator[_Sign]:
+def _at_start(gateway: str, settings: Settings) -> Iterator[_Expectation]:
     for listener in settings.api_gateways[gateway].listeners if gateway in settings.api_gateways else ():
         yield _listens(listener.port)
         if listener.tls_secret:
             loaded = f"sds.{listener_name(gateway, listener)}.update_success"
-            yield _Sign(f"/stats?usedonly&filter={loaded}", loaded)
+            yield _Expectation(f"/stats?usedonly&filter={loaded}", loaded)
 
 
-def _checking(admin: dict[str, Any], name: str, sign: _Sign) -> dict[str, Any]:
-    """Return a cluster that is healthy while the admin interface shows a sign."""
-    request = {"path": sign.path, "receive": [{"text": sign.text.encode().hex()}], "response_buffer_size": 0}
+def _checking(admin: dict[str, Any], name: str, expectation: _Expectation) -> dict[str, Any]:
+    """Return a cluster that is healthy while the admin interface meets an expectation."""
+    request = {
+        "path": expectation.path,
+        "receive": [{"text": expectation.text.encode().hex()}],
+        "response_buffer_size": 0,
+    }
     check = {
         "http_health_check": request,
         "timeout": "5s",

@@ -29,7 +29,7 @@ from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_G
 
 _REPLICAS = 2
 
-# Kubernetes restarts an Envoy that does not serve after this time. It reads a Secret that it has refused only then.
+# Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60
 
 # How long a stopping gateway goes on. Kubernetes kills it after 30 s.

@@ -31,7 +31,8 @@ from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPAC
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
 from consul_cluster.settings.catalog_settings import host_and_port
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, is_ip
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
+from consul_cluster.settings.kubernetes_syntax import is_ip
 
 Peers = list[NetworkPolicyPeerArgsDict]
 Ports = list[NetworkPolicyPortArgsDict]
@@ -173,10 +174,11 @@ def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connect
         yield clients + scrapers(settings), gateway, tcp(STATUS_PORT)
     for_peers, terminating = pods.get(MESH_GATEWAY, []), pods.get(TERMINATING_GATEWAY, [])
     yield for_peers, mesh + terminating, tcp(MESH_PORT)
+    # The clients check this port behind a load balancer, and in the pods of earlier versions.
+    yield clients, for_peers, tcp(MESH_PORT)
     if settings.mesh_gateway_address:
-        # The Service admits only the peers, and its calls come from nodes. The clients check it.
+        # The load balancer admits only the peers, and its calls come from nodes.
         yield _ANYBODY, for_peers, tcp(MESH_PORT)
-        yield clients, for_peers, tcp(MESH_PORT)
     for peer in settings.peers.values():
         # This stack does not know the namespaces of a peer's mesh.
         remote: Peers = in_addresses(peer.addresses) or [{"namespace_selector": {}}]

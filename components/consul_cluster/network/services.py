@@ -23,7 +23,8 @@ from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.naming import Naming
 from consul_cluster.settings import ObjectMetadata, Problem, Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, is_ip
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY
+from consul_cluster.settings.kubernetes_syntax import is_ip
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 

@@ -13,6 +13,7 @@ from consul_cluster.changes import mark
 from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.naming import Naming
 from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
 from consul_cluster.settings.generations import generation_name, generations
 from consul_cluster.trust.given_ca import given_cas
 
@@ -63,6 +64,12 @@ class RecordedCluster:
     def peers(self) -> Mapping[str, Mapping[str, Any]]:
         """Return the entries of the setting `peers`."""
         return self.settings.get("peers", {})
+
+    @property
+    def gateways(self) -> list[str]:
+        """Return the names of the gateways: those that the settings declare, or whose Deployment exists."""
+        single = (name for name in (MESH_GATEWAY, TERMINATING_GATEWAY) if self.naming.gateway(name) in self.deployments)
+        return [*single, *self.settings.get("apiGateways", ())]
 
     def generations(self, setting: str) -> list[int]:
         """Return the generations of a key, by its setting, that the last successful update confirmed of every agent."""

@@ -135,7 +135,7 @@ class AccessSettings(Topic):
     chart_namespace: Annotated[
         OptionalLabel,
         Setting(
-            purpose="The namespace of HashiCorp's Helm chart, which runs gateways. Its pods may call the servers, and "
+            purpose="The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and "
             "it gets a Secret with the CA certificate and a token that may change ACLs",
             allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
             change=rolling(

@@ -2,13 +2,14 @@
 
 import re
 from collections.abc import Iterator
-from ipaddress import IPv4Address, IPv6Address
+from ipaddress import ip_address
 from typing import Annotated
 
 from pydantic import Field
 
 from consul_cluster.identity import AGENT
-from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME_MAX_CHARACTERS, SUBDOMAIN
+from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
+from consul_cluster.settings.network_settings import first_misfit
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.setting import IN_PLACE, Change, Setting
 from consul_cluster.settings.topic import Conflict, Topic
@@ -20,13 +21,14 @@ _MOST_ADDRESSES = 150
 
 def host_and_port(address: str) -> tuple[str, int]:
     """Return the parts of HOST:PORT. Raises ValueError if it has another form."""
-    found = re.fullmatch(rf"(?:\[(?P<ip>[0-9a-f:.]+)\]|(?P<host>{SUBDOMAIN})\.?):(?P<port>[0-9]{{1,5}})", address)
-    if not found or not 0 < int(found["port"]) < 2**16 or len(found["host"] or "") > OBJECT_NAME_MAX_CHARACTERS:
+    found = re.fullmatch(r"(?:\[(?P<ip>.*:.*)\]|(?P<host>[^:]*?)\.?):(?P<port>[0-9]{1,5})", address)
+    if not found or not 0 < int(found["port"]) < 2**16:
         raise ValueError(address)
-    host = str(IPv6Address(found["ip"])) if found["ip"] else found["host"]
-    # The last label of a host name is not a number (RFC 1123, section 2.1).
-    if not found["ip"] and host.rpartition(".")[2].isdigit():
-        IPv4Address(host)
+    host = found["ip"] or found["host"]
+    if is_ip(host) and first_misfit([host]) is None:
+        return str(ip_address(host)), int(found["port"])
+    if not is_host_name(host):
+        raise ValueError(address)
     return host, int(found["port"])
 
 
@@ -66,7 +68,8 @@ class CatalogSettings(Topic):
         Setting(
             purpose="Services outside Kubernetes, with the addresses of their instances. Nobody checks their health",
             allowed='a map from a service to a list of HOST:PORT, such as {"db": ["db.example.com:5432", '
-            f'"10.1.0.5:5432", "[fd00::5]:5432"]}}; at most {_MOST_ADDRESSES} addresses; empty if aclEnabled is false',
+            f'"10.1.0.5:5432", "[fd00::5]:5432"]}}; at most {_MOST_ADDRESSES} addresses, no loopback address; '
+            "empty if aclEnabled is false",
             change=Change("in place, restarts no agent"),
             secret=False,
         ),

@@ -1,6 +1,5 @@
 """The settings of the gateways: into the mesh, out of it, and for peers. Pure."""
 
-import re
 from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Annotated, Any, Literal, Self, cast
@@ -9,7 +8,7 @@ from pydantic import AfterValidator, BeforeValidator, Field, model_validator
 
 from consul_cluster.settings.catalog_settings import ServiceName
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
-from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN
+from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
 from consul_cluster.settings.network_settings import first_misfit
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
@@ -20,7 +19,7 @@ MESH_GATEWAY = "mesh"
 TERMINATING_GATEWAY = "terminating"
 """The names of the two gateways that a cluster has at most once. An API gateway has its key in `apiGateways`."""
 
-# Envoy checks each listener, and a cloud's load balancer has few.
+# Each listener adds a health check to Envoy, and cloud load balancers limit their ports.
 _MOST_LISTENERS = 20
 
 
@@ -29,19 +28,11 @@ def gateway_service(gateway: str) -> str:
     return f"{gateway}_gateway"
 
 
-def is_ip(host: str) -> bool:
-    """Return whether a host is an IP address."""
-    try:
-        return bool(ip_address(host))
-    except ValueError:
-        return False
-
-
 def _public_address(host: str) -> str:
     """Return a host name, or an address as Kubernetes writes it. Raises Refusal."""
-    if is_ip(host) and "%" not in host and first_misfit([host]) is None:
+    if is_ip(host) and first_misfit([host]) is None:
         return str(ip_address(host))
-    if not re.fullmatch(f"({SUBDOMAIN})?", host[:254]) or host[253:] or host.rpartition(".")[2].isdigit():
+    if host and not is_host_name(host):
         raise Refusal()
     return host
 
@@ -57,11 +48,7 @@ def _as_links(value: Any) -> Any:
 
 
 _HOST_ALLOWED = "a DNS name without a port or *, such as shop.example.com; or empty for all other hosts"
-_RouteHost = Annotated[
-    Host,
-    matching(f"({SUBDOMAIN})?", _HOST_ALLOWED, 253),
-    only(lambda host: not host.rpartition(".")[2].isdigit(), _HOST_ALLOWED),
-]
+_RouteHost = Annotated[Host, only(lambda host: not host or is_host_name(host), _HOST_ALLOWED)]
 _Prefix = Annotated[Word, matching(r"/[-\w./~%:@+]*", "the beginning of a path, such as /api/, without * or ?", 1024)]
 
 
@@ -82,7 +69,7 @@ class GatewayListener(SettingsModel):
     tls_secret: OptionalName = ""
 
     @model_validator(mode="after")
-    def _has_one_way(self) -> Self:
+    def _has_routes_or_service(self) -> Self:
         if bool(self.routes) == bool(self.service):
             found = "both routes and service" if self.routes else "neither routes nor service"
             raise Refusal(f"it has {found}: write routes for HTTP, or service for TCP", value=NOT_SHOWN)
@@ -138,7 +125,7 @@ class GatewaySettings(Topic):
     api_gateways: Annotated[
         ApiGateways,
         Setting(
-            purpose="The gateways that lead calls from outside into the mesh. Each gets the intentions for its routes",
+            purpose="The gateways that route calls from outside into the mesh. Each gets the intentions for its routes",
             allowed=f"a map from names to {{listeners, serviceType}}, with 1 to {_MOST_LISTENERS} listeners: "
             "{port, routes, tlsSecret} for HTTP, with routes {host, path, service}; or {port, service, tlsSecret} for "
             "TCP. serviceType is ClusterIP, NodePort or LoadBalancer. Needs meshNamespaces, and Consul 1.19",

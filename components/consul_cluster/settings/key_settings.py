@@ -7,7 +7,7 @@ from typing import Annotated
 from pydantic import AfterValidator, BeforeValidator, Field
 
 from consul_cluster.settings.generations import generations
-from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME_MAX_CHARACTERS, SUBDOMAIN
+from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
 from consul_cluster.settings.problems import Refusal
 from consul_cluster.settings.setting import Change, Setting, guarded, key_generations, token_generations
 from consul_cluster.settings.topic import Conflict, Topic
@@ -27,10 +27,9 @@ def _have_no_private_key(texts: dict[str, str]) -> bool:
 def _as_certified_name(text: str) -> str:
     """Return a DNS name as a certificate has it: without the dot at the end, which a zone file has."""
     name = text.removesuffix(".")
-    # The last label of a host name is not a number (RFC 1123, section 2.1).
-    if re.fullmatch(r"([^.]*\.)*[0-9]+", name):
+    if is_ip(name):
         raise Refusal("it is an IP address, not a DNS name")
-    if len(name) > OBJECT_NAME_MAX_CHARACTERS or not re.fullmatch(rf"(\*\.)?{SUBDOMAIN}", name):
+    if not is_host_name(re.sub(r"^\*\.", "x.", name)):
         raise Refusal(allowed="one DNS name without a scheme or a port, such as consul.example.com or *.example.com")
     return name
 
@@ -73,7 +72,7 @@ class KeySettings(Topic):
         CertifiedNames,
         Setting(
             purpose="Further names in the servers' certificate, such as those that external-dns publishes",
-            allowed="a list of different DNS names, such as [consul.example.com]. A name may begin with *.",
+            allowed="a list of different DNS names, such as [consul.example.com, '*.example.com']",
             change=Change("in place, restarts no pod: a new certificate, which the servers reload"),
         ),
     ] = ()

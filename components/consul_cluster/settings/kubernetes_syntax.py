@@ -5,6 +5,7 @@ https://kubernetes.io/docs/concepts/overview/working-with-objects/labels/#syntax
 
 import re
 from collections.abc import Mapping
+from ipaddress import ip_address
 
 # An RFC 1123 label, which Kubernetes requires of a namespace's name.
 LABEL = r"[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
@@ -22,6 +23,20 @@ LABEL_VALUE_ALLOWED = "at most 63 letters, digits, -, _ and ., the first and the
 _NAME = re.compile(r"[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?")
 # Kubernetes allows 256 KiB, of which this program needs some.
 _ANNOTATIONS_MAX_BYTES = 255 * 1024
+
+
+def is_host_name(text: str) -> bool:
+    """Return whether a text is a DNS name. Its last label is not a number (RFC 1123, section 2.1)."""
+    fits = len(text) <= OBJECT_NAME_MAX_CHARACTERS and re.fullmatch(SUBDOMAIN, text)
+    return bool(fits) and not text.rpartition(".")[2].isdigit()
+
+
+def is_ip(text: str) -> bool:
+    """Return whether a text is an IP address without a zone."""
+    try:
+        return bool(ip_address(text)) and "%" not in text
+    except ValueError:
+        return False
 
 
 def is_service_name(host: str) -> bool:

@@ -3,7 +3,7 @@
 #   CONSUL_SERVERS_URL  the servers that know a leader
 #   JOIN_URL  makes the agent join the servers
 #   POD_NAME  the client's name in the catalog
-#   KEYRING, AGENT_KEYRING  the gossip keys
+#   KEYRING, AGENT_KEYRING  the gossip keys; the latter is in the agent's data directory
 #   $@  the agent's arguments
 set -u
 . library.sh
@@ -41,9 +41,17 @@ wait_for_sidecars() {
     done
 }
 
+# After a crash, the agent would register the sidecars' instances again, with critical checks. Of two instances with one address,
+# Envoy uses only the first, so callers would lose the healthy one at another client.
+forget_sidecars() {
+    jq --raw-output '.Service | (.Meta["pod-name"] // empty) as $pod | select(.ID | ltrimstr($pod) | test("^-[0-9a-f]{8}(-sidecar-proxy)?$"))
+        | input_filename' "${AGENT_KEYRING%/serf/*}"/services/[0-9a-f][0-9a-f]* 2>/dev/null | while read -r file; do rm "$file"; done
+}
+
 main() {
     wait_to_start "Waiting for a server at $CONSUL_SERVERS_URL:" request "$CONSUL_SERVERS_URL/v1/catalog/service/consul" --max-time 3
     wait_for_sidecars
+    forget_sidecars
     stay_joined &
     copy_keyring && exec consul agent "$@"
 }

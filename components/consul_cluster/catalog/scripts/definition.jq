@@ -53,13 +53,14 @@ def application: {
     + (.ports | if .[0].name then {Ports: (map({Name: .name, Port: .number}) | .[0].Default = true)} else {Port: (.[0].number // 0)} end)
     + if $role == "mesh" then {Connect: {SidecarService: proxy}} else {} end;
 
-# Behind a load balancer, all pods have one address, of which a peer's Envoy takes the first instance. So each has the health of the
-# Service, also while it starts.
+# Behind a load balancer, all instances share one address, and a peer's Envoy uses only the first. So each instance checks the
+# Service, not its own pod, and passes from its start.
 def gateway_check:
     if env.PUBLIC_ADDRESS then check($id; "A gateway serves") + {TCP: "\(env.GATEWAY_HOST):\(env.MESH_PORT)", Status: "passing"}
     else check($id; "Envoy serves") + {HTTP: "http://\(host(env.STATUS_PORT))/health"} end;
 
-def gateway: (env.MESH_PORT | tonumber) as $port | {Kind: env.GATEWAY_KIND, Port: $port, Checks: [gateway_check, in_maintenance, sidecar_check]}
+def gateway: (env.MESH_PORT | tonumber) as $port
+    | {Kind: env.GATEWAY_KIND, Port: $port, Meta: {"pod-name": env.POD_NAME}, Checks: [gateway_check, in_maintenance, sidecar_check]}
     + if env.PUBLIC_ADDRESS then {TaggedAddresses: {wan: {Address: env.PUBLIC_ADDRESS, Port: $port}}} else {} end;
 
 {ID: $id, Name: env.SERVICE, Address: env.POD_IP} + if $role == "gateway" then gateway else application end

@@ -6,11 +6,10 @@ def annotation($name): .metadata.annotations["consul-cluster/" + $name] // "" | 
 def refuse($name; $allowed): error("annotation consul-cluster/\($name) = \(annotation($name)[:200] | tojson) cannot be used; allowed: \($allowed)");
 
 def name: (annotation("service") | ascii_downcase) as $given | (if $given == "true" then .metadata.name else $given end) as $name
-    | [env.OWNERS | split(" ")[] | select(endswith("/" + $name))] as $owners
     | if $name | test("\\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\\z") | not
       then refuse("service"; "true, false, or a name of at most 63 letters, digits and -")
       elif $name | test("\\A(\(env.RESERVED_NAMES))\\z") then refuse("service"; "another name than \($name), which Consul uses")
-      elif ($owners != [] and ("\(.metadata.namespace)/\($name)" | IN($owners[]) | not))
+      elif .metadata.namespace as $namespace | $name | may_be_used_in($namespace) | not
       then refuse("service"; "another name than \($name), which the setting serviceLogins reserves for another namespace")
       else $name end;
 
@@ -20,7 +19,7 @@ def port: annotation("port") as $given | (.spec.ports // []) as $ports
       else first($ports[] | select($given == .name or $given == "\(.port)"))
           // refuse("port"; "the name or the number of one of the Service's ports: \($ports | map(.name // .port | tostring) | join(", "))") end;
 
-# Each instance has a copy in a transaction.
+# Tags and meta are repeated for each instance, and a transaction has at most 512 KiB.
 def short($name): annotation($name) as $text
     | if $text | length > 4000 then refuse($name; "at most 4000 characters") else $text end;
 

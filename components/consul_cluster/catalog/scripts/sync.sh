@@ -31,7 +31,7 @@ read_kubernetes() {
 write_differences() {
     local transaction result=0
     call "{catalog/node-services,health/node}/$NODE" --fail-early >live 2>error || { head -n 1 error; return 1; }
-    jq --null-input --compact-output "$TRANSACTIONS" wanted live >transactions || return
+    jq --null-input --compact-output "$FUNCTIONS $TRANSACTIONS" wanted live >transactions || return
     # `read` would need a system call for each byte.
     for transaction in $(seq "$(wc -l <transactions)"); do
         sed -n "${transaction}p" transactions | call txn --request PUT --data-binary @/dev/fd/3 >/dev/null || result=1
@@ -47,6 +47,8 @@ report_problems() {
 
 # Return at the first event after the lists, or when the watches end.
 await_change() {
+    local began
+    began=$(now)
     [ -s services.paths ] || { sleep "$TIMEOUT"; return; }
     cat services.paths slices.paths >paths
     jq --null-input --raw-output --rawfile paths paths '[($paths | split("\n")[:-1]), [inputs.metadata.resourceVersion]] | transpose[]
@@ -54,7 +56,9 @@ await_change() {
     {
         as_config <watches | curl --config - --no-buffer --no-progress-meter --parallel --parallel-max 300 --max-time $((TIMEOUT + 5)) &
         echo $! >pid
-    } | { head -c 1 >/dev/null; kill "$(cat pid)" 2>/dev/null; }
+    } | { head -c 1 >event; kill "$(cat pid)" 2>/dev/null; }
+    # If Kubernetes refuses the watches, the rounds must not spin.
+    [ -s event ] || [ $(($(now) - began)) -gt 2 ] || sleep 2
 }
 
 follow() {
@@ -62,7 +66,7 @@ follow() {
     : >problems
     while :; do
         if said=$({ read_kubernetes && write_differences; } 2>&1); then
-            [ -z "$last" ] || echo "The catalog has the services"
+            [ -z "$last" ] || echo "The catalog is up to date"
             last=''
             report_problems
             touch synced

@@ -1,7 +1,7 @@
 # Print a transaction on each line, which together give the node $NODE the wanted instances; nothing if it has them.
 # The inputs are what instances.jq prints, the node's services, and its checks. https://developer.hashicorp.com/consul/api-docs/txn
 
-def service: {ID, Service, Address, Port, Tags: (.Tags // []), Meta: (.Meta // {})};
+def service: {ID, Service, Address, Port: (.Port // 0), Tags: (.Tags // []), Meta: (.Meta // {})};
 def status: if .ready then "passing" else "critical" end;
 
 def set_node: {Node: {Verb: "set", Node: {Node: env.NODE, Address: "127.0.0.1", Meta: {"external-source": "kubernetes"}}}};
@@ -22,8 +22,9 @@ def by(key): map({key: key, value: .}) | from_entries;
     # An instance and its check go into one transaction: without a check, it would be healthy.
     ($wanted.instances[] | if service != ($services[.ID] | service) then [set_service, set_check]
         else select(status != $checks[.ID].Status) | [set_check] | select(. != []) end),
-    # A Service with a wrong annotation keeps its instances.
-    ($live[] | select($instances[.ID] or $wanted.problems["\(.Meta["k8s-namespace"])/\(.Meta["k8s-service"])"] | not) | [delete_service])
+    # A Service with a wrong annotation keeps its instances, unless their name has been reserved.
+    ($live[] | .Meta["k8s-namespace"] as $namespace | select($instances[.ID]
+        or $wanted.problems["\($namespace)/\(.Meta["k8s-service"])"] and (.Service | may_be_used_in($namespace)) | not) | [delete_service])
 ]
 # Consul allows 128 operations and 512 KiB.
 | (map(tojson | utf8bytelength) | max // 1 | [50, (400000 / . | floor)] | min) as $most

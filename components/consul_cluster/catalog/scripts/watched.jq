@@ -1,6 +1,9 @@
-# The functions that say which objects of Kubernetes matter. sync.sh describes the variables.
+# The functions that say which objects of Kubernetes matter, and which names they may have. sync.sh describes the variables.
 
 def is_registered: .metadata.annotations["consul-cluster/service"] // "false" | trimmed | ascii_downcase != "false";
+
+def may_be_used_in($namespace): . as $name | [env.OWNERS | split(" ")[] | select(endswith("/" + $name))]
+    | . == [] or any(. == "\($namespace)/\($name)");
 
 def service_paths: env.NAMESPACES | split(" ")[] | "/api/v1/namespaces/\(.)/services?";
 

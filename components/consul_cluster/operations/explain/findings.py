@@ -58,10 +58,10 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         direct = _is_outside_mesh(upstream) and upstream.name not in _addresses(facts.pod)
         if _is_meshed(facts.pod) and not direct:
             yield Finding("upstream", *_declared(facts, upstream))
-            yield Finding("intention", *allowed(facts.service, upstream))
-            yield Finding("endpoints", *endpoints(facts.pod, upstream))
+            yield Finding("intention", *intention_step(facts.service, upstream))
+            yield Finding("endpoints", *endpoints_step(facts.pod, upstream))
         else:
-            yield Finding("upstream", *_outside_mesh(upstream))
+            yield Finding("upstream", *_outside_mesh(facts, upstream))
 
 
 def _annotations(pod: Json) -> Json:
@@ -179,9 +179,9 @@ def _failing(entry: Json) -> list[Json]:
     return sorted(failing, key=lambda check: not re.search("^_service_maintenance:|:closed$", check["CheckID"]))
 
 
-def _outside_mesh(upstream: Upstream) -> tuple[str, str]:
+def _outside_mesh(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if upstream.proxies:
-        return f"{upstream.name} is in the mesh, and the pod is not", _add_upstream(upstream)
+        return f"{upstream.name} is in the mesh, and the pod is not", _add_upstream(facts, upstream)
     if not upstream.instances:
         return f"{upstream.name} has no healthy instance", _explain_upstream(upstream)
     return f"{upstream.name} is outside the mesh. Healthy instances: {upstream.instances}", ""
@@ -192,10 +192,11 @@ def _doubt(upstream: Upstream) -> str:
     return f"Check the name: {upstream.name} has no healthy instance. " if unknown else ""
 
 
-def _add_upstream(upstream: Upstream) -> str:
-    return (
-        f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation {UPSTREAMS} (docs/upstreams.md), and {_REPLACE}"
-    )
+def _add_upstream(facts: Facts, upstream: Upstream) -> str:
+    add = f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation"
+    if facts.settings.get("registerPods") and _is_meshed(facts.pod):
+        return f"{add} {UPSTREAMS} (docs/upstreams.md), and {_REPLACE}"
+    return f"{add} {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
 
 
 def _explain_upstream(upstream: Upstream) -> str:
@@ -214,16 +215,17 @@ def _is_plain(upstream: Upstream) -> bool:
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     address = _addresses(facts.pod).get(upstream.name)
     if address is None:
-        return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(upstream)
+        return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(facts, upstream)
     aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}
     if (host := address.partition(":")[0]) not in {*aliases, "127.0.0.1"}:
-        return f"the pod has no host alias {host}", f"Only new pods get it: {_REPLACE}. See docs/upstreams.md"
+        first = "Only new pods get it:" if facts.settings.get("registerPods") else "Add it to hostAliases, and"
+        return f"the pod has no host alias {host}", f"{first} {_REPLACE}. See docs/upstreams.md"
     if _is_outside_mesh(upstream) and _is_plain(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     return f"the application must call {upstream.name} at {address}", ""
 
 
-def allowed(caller: str, upstream: Upstream) -> tuple[str, str]:
+def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
     """Return the text and the remedy of the step that judges the intentions for a caller."""
     texts: list[str] = []
     for service, intention in upstream.intentions.items():
@@ -237,7 +239,7 @@ def allowed(caller: str, upstream: Upstream) -> tuple[str, str]:
     return "; ".join(texts) or "the peer decides", ""
 
 
-def endpoints(pod: Json, upstream: Upstream) -> tuple[str, str]:
+def endpoints_step(pod: Json, upstream: Upstream) -> tuple[str, str]:
     """Return the text and the remedy of the step that judges the instances that a pod's Envoy knows."""
     read_log = f"Read Envoy's log: {logs(pod, ENVOY)}"
     if upstream.envoy_clusters is None:

@@ -6,7 +6,7 @@ from consul_cluster.catalog.sidecar import container_name
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Json, envoy_clusters, upstream_of
-from consul_cluster.operations.explain.findings import Finding, allowed, endpoints, logs
+from consul_cluster.operations.explain.findings import Finding, endpoints_step, intention_step, logs
 from consul_cluster.operations.gateway_routes import refusal, routes_of, services_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
@@ -17,15 +17,12 @@ from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_G
 def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: str | None) -> Iterator[Finding]:
     """Yield the findings for all services of a gateway, or for one. Raises OperationError if there is no gateway."""
     naming, settings, own = cluster.naming, cluster.settings, gateway_service(gateway)
-    names = (MESH_GATEWAY, TERMINATING_GATEWAY)
-    known = [*settings.get("apiGateways", ()), *(name for name in names if naming.gateway(name) in cluster.deployments)]
-    if gateway not in known:
-        raise OperationError(
-            f"The stack has no gateway {own}; it has {', '.join(map(gateway_service, known)) or 'none'}"
-        )
+    if gateway not in cluster.gateways:
+        known = ", ".join(map(gateway_service, cluster.gateways))
+        raise OperationError(f"The stack has no gateway {own}; it has {known or 'none'}")
     pods = server.objects("pods", selector(naming.workload_labels(naming.gateway(gateway))))
     pods = [pod for pod in pods if pod_state(pod) != ENDING]
-    if is_api := gateway not in names:
+    if is_api := gateway not in (MESH_GATEWAY, TERMINATING_GATEWAY):
         routes = routes_of(server, own)
         yield Finding("routes", *_routes(routes))
         services = [service for route in routes for service in services_of(route)]
@@ -33,13 +30,13 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
         services = [*settings["terminatingGateway"]] if gateway == TERMINATING_GATEWAY else []
     yield Finding("pods", *_pods(server, pods))
     if only and only not in services and gateway != MESH_GATEWAY:
-        yield Finding("upstream", f"{own} does not lead to {only}", "Add it to the gateway's setting: docs/gateways.md")
+        yield Finding("upstream", f"{own} has no route to {only}", "Add it to the gateway's setting: docs/gateways.md")
     clusters = envoy_clusters(server, pods[0])
     for service in [only] if only else sorted(set(services)):
         upstream = upstream_of(server, own, service, clusters)
         if is_api:
-            yield Finding("intention", *allowed(own, upstream))
-        yield Finding("endpoints", *endpoints(pods[0], upstream))
+            yield Finding("intention", *intention_step(own, upstream))
+        yield Finding("endpoints", *endpoints_step(pods[0], upstream))
 
 
 def _routes(routes: Sequence[Json]) -> tuple[str, str]:
@@ -47,7 +44,7 @@ def _routes(routes: Sequence[Json]) -> tuple[str, str]:
         return "Consul has no route for the gateway", "Run pulumi up --refresh"
     if refused := [reason for route in routes if (reason := refusal(route))]:
         return refused[0], "Correct the route, or the protocol of its service: docs/gateways.md"
-    return f"Consul uses all {len(routes)}", ""
+    return f"Consul accepts all routes ({len(routes)})", ""
 
 
 def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
@@ -59,4 +56,4 @@ def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
         if not any("running" in each["state"] for each in pod["status"].get("initContainerStatuses", ())):
             return text, f"See why, such as a missing Secret: kubectl -n {server.naming.namespace} describe pod {name}"
         return text, f"Read {logs(pod, ENVOY)}, and {logs(pod, container_name(server.naming))}"
-    return f"all {len(pods)} serve", ""
+    return f"all {len(pods)} pods are ready", ""

@@ -77,7 +77,11 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
     healthy = there.server.call(f"health/service/{gateway_service(MESH_GATEWAY)}?passing")
     public = there.cluster.settings.get("meshGatewayAddress")
     hosts = dict.fromkeys(public or each["Service"]["Address"] for each in healthy)
-    way = "a route to them" if public else f"a route to these pods, or meshGatewayAddress in stack {there.stack}"
+    way = (
+        "a route to the load balancer"
+        if public
+        else f"a route to these pods, or meshGatewayAddress in stack {there.stack}"
+    )
     gateways = [f"[{host}]:{MESH_PORT}" if ":" in host else f"{host}:{MESH_PORT}" for host in hosts]
     if not gateways:
         yield f"calls in the mesh cannot fail over: no gateway is healthy. Run consul-cluster status {there.stack}"

@@ -137,7 +137,8 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    deployments = [name for name in cluster.deployments if name.endswith(("-gateway", naming.peer_watch, naming.sync))]
+    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync)
+    deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
         update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)

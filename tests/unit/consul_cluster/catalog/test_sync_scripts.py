@@ -69,7 +69,7 @@ def test_only_differences_are_written() -> None:
     def operations(now: dict[str, Any]) -> list[str]:
         node = {"Node": {}, "Services": before["instances"]}
         checks = [{"CheckID": each["ID"], "Status": "passing"} for each in before["instances"]]
-        transactions = jq(TRANSACTIONS, now, node, checks)
+        transactions = jq(FUNCTIONS + TRANSACTIONS, now, node, checks)
         return [f"{body['Verb']} {kind}" for each in transactions for step in each for kind, body in step.items()]
 
     before = wanted(endpoints({}, {}))
@@ -77,3 +77,11 @@ def test_only_differences_are_written() -> None:
     assert operations(wanted(endpoints({"ready": False}))) == ["set Check", "delete Service"]
     assert operations(wanted(endpoints({}, {}, {}))) == ["set Service", "set Check"]
     assert operations(wanted(endpoints({}, {}), service="false")) == ["delete Service"] * 2
+    before["instances"][0]["Service"] = "vault"
+    assert operations(wanted(service="vault")) == ["delete Service"]
+
+
+def test_an_instance_without_a_port_is_written_once() -> None:
+    instance = {"ID": "a", "Service": "a", "Address": "10.0.0.1"}
+    now = {"instances": [instance | {"Port": 0}], "problems": {}}
+    assert jq(FUNCTIONS + TRANSACTIONS, now, {"Node": {}, "Services": [instance]}, []) == []

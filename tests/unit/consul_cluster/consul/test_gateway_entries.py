@@ -48,7 +48,10 @@ def problems(**settings: Any) -> str:
         ("terminatingGateway", {"consul": {}}, "other than consul"),
         ("terminatingGateway", {"db": {"caSecret": "ca"}}, "both serverName and caSecret"),
         *(("meshGatewayAddress", each, "without a port") for each in ("10.0.0.1:443", "10.0.0.256", "127.0.0.1")),
-        *(("externalServices", {"db": [each]}, "HOST:PORT") for each in ("db", "db:0", "fd00::5:80", "http://db:80")),
+        *(
+            ("externalServices", {"db": [each]}, "HOST:PORT")
+            for each in ("db", "db:0", "fd00::5:80", "[::]:80", "a/b:80")
+        ),
     ],
 )
 def test_an_invalid_setting_is_one_error(key: str, value: Any, message: str) -> None:
@@ -66,7 +69,13 @@ def test_an_invalid_setting_is_one_error(key: str, value: Any, message: str) -> 
         ({"apiGateways": door(DB), "meshNamespaces": []}, "set meshNamespaces"),
         ({"apiGateways": door(DB), "image": "hashicorp/consul:1.18.2"}, "need Consul 1.19"),
         ({"intentions": {"db": ["door_gateway"]}}, "apiGateways has no door"),
+        ({"intentions": {"db": ["terminating_gateway"]}}, "write the calling service"),
+        ({"apiGateways": door(DB | {"service": "default"})}, "no pod can register"),
         ({"meshGatewayAddress": "10.0.0.1"}, "no peer has exports"),
+        (
+            {"meshGatewayAddress": "10.0.0.1", "peers": {"a": {"namespace": "a", "exports": ["db"]}}},
+            "peers.a.namespace",
+        ),
     ],
 )
 def test_a_gateway_that_would_not_serve_is_refused(settings: dict[str, Any], message: str) -> None:
@@ -104,7 +113,11 @@ def test_an_old_server_is_not_asked_for_a_kind_that_it_lacks() -> None:
     assert {*new} - {*old} == {"file-system-certificate"}
 
 
-@given(st.ip_addresses() | st.from_regex(r"([a-z0-9]{1,9}\.){0,3}[a-z]{1,9}", fullmatch=True), st.integers(1, 65535))
+@given(
+    st.ip_addresses().filter(lambda ip: ip.is_global and not ip.is_multicast)
+    | st.from_regex(r"([a-z0-9]{1,9}\.){0,3}[a-z]{1,9}", fullmatch=True),
+    st.integers(1, 65535),
+)
 def test_an_address_has_its_host_and_port(host: Any, port: int) -> None:
     written = f"[{ip_address(host).exploded}]" if getattr(host, "version", 0) == 6 else host
     assert host_and_port(f"{written}:{port}") == (str(host), port)

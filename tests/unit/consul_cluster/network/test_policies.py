@@ -204,7 +204,7 @@ def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, 
     exporting = development(**mesh, peers={"west": where | {"exports": ["web"]}}, peer_silence_seconds=60)
     assert allowed(exporting) - allowed(without) == {
         f"{callers} -> mesh-gateway 20000",
-        "clients -> mesh-gateway 20001",
+        *(f"clients -> mesh-gateway {port}" for port in (20000, 20001)),
         "mesh-gateway -> clients 8501,8503",
         "mesh-gateway -> shop 20000",
         "peer-watch -> servers 8501",

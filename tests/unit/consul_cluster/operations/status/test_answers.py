@@ -85,7 +85,7 @@ def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
     assert found.update_problem == "it failed"
 
 
-def test_only_a_deployment_for_peers_must_have_a_pod_beside_the_agents(answers: dict[str, Any]) -> None:
+def test_only_a_deployment_in_the_namespace_must_have_a_pod_beside_the_agents(answers: dict[str, Any]) -> None:
     found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, CLUSTER.naming.gateway("mesh")]))
     (problem,) = found.workload_problems
     assert problem.startswith("The Deployment consul-mesh-gateway has no pod")
