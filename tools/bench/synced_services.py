@@ -19,7 +19,12 @@ _SLICES, _ENDPOINTS = 10, 100
 # Three rounds of the pod.
 _IDLE_SECONDS = 95
 
-_SETTINGS = {"clientNamespaces": ["shop"], "registerServices": True, "monitoring": "annotations"}
+_SETTINGS = {
+    "clientNamespaces": ["shop"],
+    "registerServices": True,
+    "monitoring": "annotations",
+    "monitoringNamespace": "watching",
+}
 _CHANGED = "health/checks/many?filter=ServiceID==%22shop.many.192.168.0.1%22"
 _METRICS = "curl --silent --fail --header @- '127.0.0.1:8500/v1/agent/metrics?format=prometheus'"
 

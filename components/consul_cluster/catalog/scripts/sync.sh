@@ -10,7 +10,9 @@
 set -u
 . library.sh
 
-FUNCTIONS=$1 INSTANCES=$2 TRANSACTIONS=$3
+FUNCTIONS=$1
+INSTANCES=$2
+TRANSACTIONS=$3
 
 # `as_config <PATHS`: print the configuration with which one curl calls all paths of Kubernetes' API.
 as_config() {
