@@ -42,6 +42,8 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         delays = [_delay(shop, consul, ready=bool(number % 2)) for number in range(4 * rounds)]
         console.print(f"{what}: {_IDLE_SECONDS} s without a change")
         before, written = next_usage(consul, "script"), _transactions(consul)
+        if written < len(delays):
+            raise AssertionError(f"the server has counted {written} transactions for {len(delays)} changes")
         time.sleep(_IDLE_SECONDS)
         after = next_usage(consul, "script")
         (pod,) = (name for name in after if name.startswith("consul-sync"))

@@ -3,7 +3,7 @@
 #   NAMESPACES  those of the Services; may be empty
 #   EXTERNAL  the external instances, as a JSON list
 #   RESERVED_NAMES, OWNERS  the pattern of the names that nobody may use, and the NAMESPACE/NAME that only this namespace may use
-#   ACCOUNT_DIR  the token and the CA for Kubernetes
+#   ACCOUNT_DIR, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT  the token, the CA and the address for Kubernetes' API
 #   TIMEOUT  after how many seconds without a change the next round begins
 #   WORK  a directory. It has the file synced while the last round has succeeded, and the file problems.
 # The arguments are programs for jq: the functions of watched.jq, instances.jq and transactions.jq.
