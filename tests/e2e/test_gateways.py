@@ -43,6 +43,7 @@ ROUTES = [
     {"service": "http-store"},
     {"host": "old.test", "service": "legacy"},
     {"host": "old.test", "path": "/health", "service": "http-store"},
+    {"host": "old.test:8080", "service": "legacy"},
     {"host": "a.old.test", "path": "/ready", "service": "legacy"},
 ]
 LISTENERS = [
@@ -117,12 +118,19 @@ def states(consul: Consul, deployment: str) -> list[bool]:
     return [each["status"]["containerStatuses"][0]["ready"] for each in pods]
 
 
+def previewed_with(stack: Stack, listener: dict[str, Any]) -> str:
+    with stack.configured(stack.settings | {"apiGateways": {"door": {"listeners": [listener]}}}):
+        return stack.preview()
+
+
 def test_routes_lead_by_host_and_path(gated: Stack, mesh: Consul) -> None:
-    assert mesh.run("caller", *CURL, "--header", "Host: old.test", DOOR) == "legacy\n"
+    for host in ("old.test", "old.test:8080"):
+        assert mesh.run("caller", *CURL, "--header", f"Host: {host}", DOOR) == "legacy\n"
     assert mesh.run("caller", *CURL, "--header", "Host: old.test", f"{DOOR}/health") == "ok\n"
     for path, code in (("ready", "200"), ("other", "404")):
         assert status(mesh, f"{DOOR}/{path}", "--header", "Host: a.old.test:80") == code
     assert {status(mesh, f"{DOOR}:{port}/health") for port in (80, 5432)} == {"200"}
+    assert "needs the Secret absent" in previewed_with(gated, LISTENERS[1] | {"tlsSecret": "absent"})
     assert "2 of the 2 instances of store that Envoy knows are healthy" in explained(gated, "door_gateway")
     assert "No problems" in consul_cluster(gated, "status", gated.name)
 
@@ -136,6 +144,7 @@ def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scen
     scene.update(terminatingGateway=links, intentions=before["intentions"] | {"legacy": []})
     wait_for("denial", lambda: status(mesh, "legacy:7000") == "403", 20)
     assert status(mesh, "secure:7000/health") != "200"
+    assert "rejected the certificate" in explained(scene.stack, "terminating_gateway", "secure", check=False)
     scene.update(**before)
     # Each open connection answers once more by the old intention.
     wait_for("answers", lambda: status(mesh, "{legacy,secure}:7000/health?[1-5]").count("200") == 10, 40)
@@ -203,6 +212,8 @@ def listener_and_route_added_and_removed(scene: Scene) -> None:
     before, routes = scene.stack.settings, [{"host": "new.test", "service": "legacy"}, *ROUTES]
     more = [LISTENERS[0] | {"routes": routes}, *LISTENERS[1:], LISTENERS[1] | {"port": 8443}]
     scene.update(apiGateways={"door": {"listeners": more}})
+    (door,) = scene.consul.objects("deployments", f"--field-selector=metadata.name={DEPLOYMENTS[0]}")
+    assert (door["status"]["replicas"], door["status"]["updatedReplicas"]) == (2, 2), "the update has not waited"
     scene.update(**before)
 
 

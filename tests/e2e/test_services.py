@@ -16,7 +16,7 @@ from tests.support.sites import explained, site
 from tests.support.stack import PROJECT_DIR, Stack
 
 WRONG = [
-    *(("service", name) for name in ("consul", "vault", "a.b")),
+    *(("service", name) for name in ("consul", "vault", "a.b", "no")),
     *(("port", "8080"), ("address", "load-balancer"), ("meta", "team")),
 ]
 NAMED_PORT = {"port": 80, "targetPort": "http"}
@@ -128,6 +128,9 @@ def test_a_thousand_endpoints_are_written_once_and_repaired(shop: Consul, consul
         before = indexes()
         time.sleep(35)
         assert indexes() == before
+        check = {"Node": "consul-sync", "Address": "127.0.0.1", "Check": {"Name": "of somebody else"}}
+        consul.api("catalog/register", "--request", "PUT", "--data", json.dumps(check))
+        wait_for("end of the check", lambda: len(addresses(consul, "many")) == 1000)
         consul.api("catalog/deregister", "--request", "PUT", "--data", json.dumps({"Node": "consul-sync"}))
         wait_for("instances", lambda: len(addresses(consul, "many")) == 1000)
 

@@ -79,6 +79,14 @@ def test_other_mistakes_are_named(mesh: Consul) -> None:
     assert "created" in said
 
 
+def test_a_copy_of_a_pod_cannot_have_other_upstreams(mesh: Consul) -> None:
+    with running(mesh, account("caller")):
+        copy = json.loads(tried(mesh, caller("db:80, cart.billing:80"), "--output=json"))
+        assert "created" in tried(mesh, copy)
+        copy["metadata"]["annotations"]["consul-cluster/upstreams"] = "cart.billing:80, db:80"
+        assert "hostAliases do not fit" in tried(mesh, copy)
+
+
 def test_the_pod_keeps_its_own_aliases_and_sysctls(mesh: Consul) -> None:
     alias, sysctl = {"ip": "10.0.0.1", "hostnames": ["old"]}, {"name": "net.ipv4.tcp_syncookies", "value": "1"}
     made = caller("\n".join(f"{'s' * 60}{number}:80" for number in range(50)))

@@ -222,6 +222,15 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
         f"SERVICE.NAMESPACE:PORT. Each service appears once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
         f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
+    # A copy of a pod keeps its aliases, while Envoy takes each address from the position in the annotation.
+    aliases = "variables.pod.spec.?hostAliases.orValue([]).filter(each, each.ip.startsWith('127.0.1.'))"
+    ours = "each.?hostnames.orValue([]).exists(name, name.contains('.svc.'))"
+    aliased = f"{aliases}.map(each, {ours}, string(each.hostnames[0].split('.')[0]))"
+    yield rule(
+        f"request.kind.kind != 'Pod' || size({aliased}) == 0 || {aliased} == variables.named.map(item, item[0])",
+        f"'hostAliases do not fit the annotation {UPSTREAMS}, so calls would reach other services. If the pod is a "
+        "copy of another, remove its aliases of 127.0.1.*, and the containers and volumes consul-*'",
+    )
     yield _shared_port("named", UPSTREAMS, "cannot be used")
 
 

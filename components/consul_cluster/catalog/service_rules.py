@@ -30,6 +30,7 @@ _MOST_PAIRS = 60
 _OWN = "object.metadata.?annotations.orValue({})"
 _USED = [
     *(f"{_OWN}[?'{PREFIX}{name}'].orValue('')" for name in _ANNOTATIONS),
+    f"size({_OWN}.filter(key, key.startsWith('{PREFIX}')))",
     "object.spec.type",
     "object.spec.?ports.orValue([])",
 ]
@@ -58,6 +59,9 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
         f"true, false, or a name of at most 63 letters, digits and -, but not {AGENT}, {naming.login} or "
         "NAME-sidecar-proxy",
     )
+    yield annotation_rule(
+        "service", f"!{matches('variables.given', 'yes|no|on|off|0|1')}", "true or false, unless the value is a name"
+    )
     owners, suffix = json.dumps([*logins]), "'/' + variables.name"
     yield rule(
         f"!variables.registers || request.namespace + {suffix} in {owners} "
@@ -73,7 +77,8 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
         "port",
         "variables.port.trim() == '' || object.spec.?ports.orValue([])"
         ".exists(each, variables.port.trim() in [string(each.?name.orValue('')), string(each.port)])",
-        "the name or the number of one of the ports of the Service, not of its pods",
+        "the name or the number of a port of the Service, not of its pods: ' + object.spec.?ports.orValue([])"
+        ".map(each, string(each.port)).join(', ') + '",
     )
     yield annotation_rule(
         "address",

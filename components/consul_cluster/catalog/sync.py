@@ -14,6 +14,7 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.identity import SYNC
 from consul_cluster.jobs.script_job import Script, script_pod
+from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR
 from consul_cluster.kubernetes.scripts import shell
@@ -77,9 +78,10 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
         calls_kubernetes=settings.register_services,
         ready_file=f"{_WORK}/synced",
     )
+    annotations = waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER | WAIT_FOR_ROLLOUT
     Deployment(
         name,
-        metadata={**cluster.metadata(name), "annotations": waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER},
+        metadata={**cluster.metadata(name), "annotations": annotations},
         spec={
             "replicas": 1,
             # Two pods with different settings would undo each other's changes.

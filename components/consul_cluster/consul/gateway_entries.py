@@ -1,7 +1,7 @@
 """The config entries of the gateways, and the settings with which one would not serve: docs/gateways.md. Pure."""
 
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, cast
 
 from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
 from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
@@ -14,7 +14,7 @@ from consul_cluster.settings.gateway_settings import (
     LinkedService,
     gateway_service,
 )
-from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, value_in
+from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, key_in, value_in
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -62,8 +62,12 @@ def _certificate(gateway: str, listener: GatewayListener) -> dict[str, str]:
 
 
 def _listener(gateway: str, listener: GatewayListener) -> dict[str, Any]:
-    plain = {"Name": f"port-{listener.port}", "Port": listener.port, "Protocol": _protocol(listener)}
+    plain = {"Name": _section(listener), "Port": listener.port, "Protocol": _protocol(listener)}
     return plain | ({"TLS": {"Certificates": [_certificate(gateway, listener)]}} if listener.tls_secret else {})
+
+
+def _section(listener: GatewayListener) -> str:
+    return f"port-{listener.port}"
 
 
 def _protocol(listener: GatewayListener) -> str:
@@ -72,7 +76,7 @@ def _protocol(listener: GatewayListener) -> str:
 
 def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
     """Yield a listener's TCP route, or an HTTP route for each host. A change of one host writes no other's entry."""
-    parent = {"Kind": "api-gateway", "Name": gateway_service(gateway), "SectionName": f"port-{listener.port}"}
+    parent = {"Kind": "api-gateway", "Name": gateway_service(gateway), "SectionName": _section(listener)}
     name = listener_name(gateway, listener)
     if listener.service:
         yield {"Kind": "tcp-route", "Name": name, "Parents": [parent], "Services": [{"Name": listener.service}]}
@@ -82,7 +86,7 @@ def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
             for route in listener.routes
             if route.host == host
         ]
-        own = f"{name}_{host.replace('.', '_')}".removesuffix("_")
+        own = f"{name}_{host.replace('.', '_').replace(':', '_')}".removesuffix("_")
         hosts = {"Hostnames": [host]} if host else {}
         yield {"Kind": "http-route", "Name": own, "Parents": [parent], "Rules": rules, **hosts}
 
@@ -95,7 +99,12 @@ def routed_calls(settings: Settings) -> set[tuple[str, str]]:
 
 def unusable_gateways(settings: Settings, running_image: str = "") -> Iterator[Problem]:
     """Yield a problem for each setting with which a gateway would not serve, or would expose the UI."""
-    for fault in (*_missing(settings, running_image), *_listener_faults(settings), *_link_faults(settings)):
+    for fault in (
+        *_missing(settings, running_image),
+        *_listener_faults(settings),
+        *_parent_faults(settings),
+        *_link_faults(settings),
+    ):
         yield settings.problem(fault.field, fault.value, fault.reason, fault.path)._replace(allowed="")
 
 
@@ -135,6 +144,22 @@ def _listener_faults(settings: Settings) -> Iterator[_Fault]:
             remedy = {"http": "write routes for it", "tcp": "write it as the listener's service"}.get(found)
             reason = f"its protocol is {found}: put {entry} into configEntries{f', or {remedy}' if remedy else ''}"
             yield _Fault("api_gateways", path + place, service, reason)
+
+
+def _parent_faults(settings: Settings) -> Iterator[_Fault]:
+    """Yield the routes in `config_entries` that miss one of the stack's gateways. Consul would accept them."""
+    sections = {(gateway_service(name), _section(listener)) for name, _, listener in settings.listeners()}
+    known = sections | {(gateway, "") for gateway, _ in sections}
+    others = {entry["Name"] for entry in settings.config_entries if entry["Kind"] == "api-gateway"}
+    for index, entry in enumerate(settings.config_entries):
+        parents = value_in(entry, "Parents")
+        for parent in cast("list[Any]", parents) if isinstance(parents, list) else ():
+            name, section = (str(value_in(parent, key) or "") for key in ("Name", "SectionName"))
+            meant = name in settings.api_gateways.keys() - others or name.endswith(gateway_service(""))
+            if meant and (name, section) not in known:
+                listed = "; ".join(f"{{Name: {each}, SectionName: {port}}}" for each, port in sorted(sections))
+                reason = f"apiGateways has no such parent; it has {listed or 'none'}"
+                yield _Fault("config_entries", f"[{index}].{key_in(entry, 'Parents')}", parent, reason)
 
 
 def _protocol_of(service: str, settings: Settings) -> str:

@@ -6,6 +6,11 @@ SKIP_AWAIT = {"pulumi.com/skipAwait": "true"}
 # Wait until the custom resource has the condition Ready.
 WAIT_UNTIL_READY = {"pulumi.com/waitFor": "condition=Ready"}
 
+# Wait until a Deployment has rolled out. By default, the provider may judge an update by the old status.
+WAIT_FOR_ROLLOUT = {
+    "pulumi.com/waitFor": 'jsonpath={.status.conditions[?(@.type=="Progressing")].reason}=NewReplicaSetAvailable'
+}
+
 
 def has_address(address: str) -> dict[str, str]:
     """Return the annotation that makes `pulumi up` wait until a Service has this external address."""

@@ -17,6 +17,7 @@ from consul_cluster.consul.acl_tokens import gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
 from consul_cluster.engine.stack import is_connected
+from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, variables
@@ -70,7 +71,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
         after = pulumi.ResourceOptions(depends_on=[services[gateway]] if gateway in services else [])
         Deployment(
             name,
-            metadata={**cluster.metadata(name), "annotations": gateway_waivers(settings)},
+            metadata={**cluster.metadata(name), "annotations": gateway_waivers(settings) | WAIT_FOR_ROLLOUT},
             spec={
                 "replicas": _REPLICAS,
                 "selector": {"match_labels": labels},

@@ -5,8 +5,6 @@ from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Annotated
 
-from pydantic import Field
-
 from consul_cluster.identity import AGENT
 from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
 from consul_cluster.settings.network_settings import first_misfit
@@ -27,7 +25,7 @@ def host_and_port(address: str) -> tuple[str, int]:
     host = found["ip"] or found["host"]
     if is_ip(host) and first_misfit([host]) is None:
         return str(ip_address(host)), int(found["port"])
-    if not is_host_name(host):
+    if not is_host_name(host) or host == "localhost":
         raise ValueError(address)
     return host, int(found["port"])
 
@@ -40,7 +38,7 @@ ServiceName = Annotated[
         f"a service other than {AGENT} and NAME-sidecar-proxy",
     ),
 ]
-ExternalServices = dict[ServiceName, Annotated[tuple[_Address, ...], Field(min_length=1), distinct()]]
+ExternalServices = dict[ServiceName, Annotated[tuple[_Address, ...], only(bool, "at least one HOST:PORT"), distinct()]]
 
 
 class CatalogSettings(Topic):

@@ -1,19 +1,20 @@
 """The settings of the gateways: into the mesh, out of it, and for peers. Pure."""
 
+import re
 from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Annotated, Any, Literal, Self, cast
 
-from pydantic import AfterValidator, BeforeValidator, Field, model_validator
+from pydantic import AfterValidator, BeforeValidator, model_validator
 
 from consul_cluster.settings.catalog_settings import ServiceName
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
-from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
+from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME, OBJECT_NAME_MAX_CHARACTERS, is_host_name, is_ip
 from consul_cluster.settings.network_settings import first_misfit
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
 from consul_cluster.settings.topic import Topic
-from consul_cluster.settings.value_types import Host, OptionalName, SettingsModel, Word, distinct, matching, only
+from consul_cluster.settings.value_types import Host, SettingsModel, Word, distinct, matching, only
 
 MESH_GATEWAY = "mesh"
 TERMINATING_GATEWAY = "terminating"
@@ -47,9 +48,19 @@ def _as_links(value: Any) -> Any:
     return {service: LinkedService() if link is None else link for service, link in cast("Any", written).items()}
 
 
-_HOST_ALLOWED = "a DNS name without a port or *, such as shop.example.com; or empty for all other hosts"
-_RouteHost = Annotated[Host, only(lambda host: not host or is_host_name(host), _HOST_ALLOWED)]
-_Prefix = Annotated[Word, matching(r"/[-\w./~%:@+]*", "the beginning of a path, such as /api/, without * or ?", 1024)]
+def _is_route_host(text: str) -> bool:
+    return not text or is_host_name(re.sub(":[1-9][0-9]{0,4}$", "", text))
+
+
+_RouteHost = Annotated[
+    Host,
+    only(_is_route_host, "a DNS name without *, such as shop.example.com or localhost:8080; or empty for all others"),
+]
+_OWN_NAMESPACE = "the name of a Secret in the cluster's namespace, without the namespace"
+_Secret = Annotated[Word, matching(f"({OBJECT_NAME})?", _OWN_NAMESPACE, OBJECT_NAME_MAX_CHARACTERS)]
+_Prefix = Annotated[
+    Word, matching("/[-A-Za-z0-9_./~%:@+]*", "the beginning of a path as in a URL, such as /api/, without * or ?", 1024)
+]
 
 
 class GatewayRoute(SettingsModel):
@@ -66,7 +77,7 @@ class GatewayListener(SettingsModel):
     port: Port
     routes: tuple[GatewayRoute, ...] = ()
     service: ServiceName | None = None
-    tls_secret: OptionalName = ""
+    tls_secret: _Secret = ""
 
     @model_validator(mode="after")
     def _has_routes_or_service(self) -> Self:
@@ -75,6 +86,9 @@ class GatewayListener(SettingsModel):
             raise Refusal(f"it has {found}: write routes for HTTP, or service for TCP", value=NOT_SHOWN)
         places = [(route.host, route.path) for route in self.routes]
         for index, place in enumerate(places):
+            # Envoy would get this name twice, and reject all routes.
+            if (name := place[0].removesuffix(f":{self.port}")) != place[0]:
+                raise Refusal("it has the listener's port", path=f".routes[{index}].host", value=place[0], instead=name)
             if places.index(place) < index:
                 reason = f"routes[{places.index(place)}] has the same host and path: remove one of the two"
                 raise Refusal(reason, path=f".routes[{index}]", value=NOT_SHOWN)
@@ -90,7 +104,11 @@ class GatewayListener(SettingsModel):
 class ApiGateway(SettingsModel):
     """The ports of an API gateway, and the type of its Service."""
 
-    listeners: Annotated[tuple[GatewayListener, ...], Field(min_length=1, max_length=_MOST_LISTENERS), distinct("port")]
+    listeners: Annotated[
+        tuple[GatewayListener, ...],
+        only(lambda listeners: 0 < len(listeners) <= _MOST_LISTENERS, f"1 to {_MOST_LISTENERS} listeners"),
+        distinct("port"),
+    ]
     service_type: Literal["ClusterIP", "NodePort", "LoadBalancer"] = "ClusterIP"
 
 
@@ -98,7 +116,7 @@ class LinkedService(SettingsModel):
     """How the terminating gateway calls a service: with TLS if it has the name and the CA of its certificate."""
 
     server_name: OptionalHost = ""
-    ca_secret: OptionalName = ""
+    ca_secret: _Secret = ""
 
     @model_validator(mode="after")
     def _verifies(self) -> Self:

@@ -8,6 +8,7 @@ def refuse($name; $allowed): error("annotation consul-cluster/\($name) = \(annot
 def name: (annotation("service") | ascii_downcase) as $given | (if $given == "true" then .metadata.name else $given end) as $name
     | if $name | test("\\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\\z") | not
       then refuse("service"; "true, false, or a name of at most 63 letters, digits and -")
+      elif $given | IN("yes", "no", "on", "off", "0", "1") then refuse("service"; "true or false, unless the value is a name")
       elif $name | test("\\A(\(env.RESERVED_NAMES))\\z") then refuse("service"; "another name than \($name), which Consul uses")
       elif .metadata.namespace as $namespace | $name | may_be_used_in($namespace) | not
       then refuse("service"; "another name than \($name), which the setting serviceLogins reserves for another namespace")

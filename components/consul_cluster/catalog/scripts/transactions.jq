@@ -10,6 +10,7 @@ def set_check: select(has("ready")) | {Check: {Verb: "set", Check: {
     Node: env.NODE, CheckID: .ID, Name: "Kubernetes readiness", ServiceID: .ID, ServiceName: .Service, Status: status
 }}};
 def delete_service: {Service: {Verb: "delete", Node: env.NODE, Service: {ID, Service}}};
+def delete_check: {Check: {Verb: "delete", Check: {Node: env.NODE, CheckID}}};
 
 # INDEX would copy its result at each step in jq 1.6.
 def by(key): map({key: key, value: .}) | from_entries;
@@ -22,6 +23,8 @@ def by(key): map({key: key, value: .}) | from_entries;
     # An instance and its check go into one transaction: without a check, it would be healthy.
     ($wanted.instances[] | if service != ($services[.ID] | service) then [set_service, set_check]
         else select(status != $checks[.ID].Status) | [set_check] | select(. != []) end),
+    # A check of somebody else could make all instances unhealthy.
+    ($checks[] | select(.CheckID != .ServiceID) | [delete_check]),
     # A Service with a wrong annotation keeps its instances, unless their name has been reserved.
     ($live[] | .Meta["k8s-namespace"] as $namespace | select($instances[.ID]
         or $wanted.problems["\($namespace)/\(.Meta["k8s-service"])"] and (.Service | may_be_used_in($namespace)) | not) | [delete_service])

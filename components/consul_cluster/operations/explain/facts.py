@@ -79,14 +79,18 @@ def gather(server: Server, settings: Json, namespace: str, name: str, upstream: 
     return Facts(settings, pod, sidecar, log, service, logins, entries, called)
 
 
-def envoy_clusters(server: Server, pod: Json) -> Sequence[Json] | None:
-    """Return the clusters that a pod's Envoy knows; None if it does not answer."""
+def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:
+    """Return an answer of the admin interface of a pod's Envoy, at a path with `format=json`; None if there is none."""
     own, sidecar = pod["metadata"], f"--container={container_name(server.naming)}"
     command = ["kubectl", "--namespace", own["namespace"], "exec", own["name"], sidecar, "--", *_CURL_ENVOY]
     with suppress(OperationError):
-        said = run([*command, "envoy/clusters?format=json"], timeout_seconds=server.timeout_seconds)
-        return json.loads(said)["cluster_statuses"]
+        return json.loads(run([*command, f"envoy/{path}"], timeout_seconds=server.timeout_seconds))
     return None
+
+
+def envoy_clusters(server: Server, pod: Json) -> Sequence[Json] | None:
+    """Return the clusters that a pod's Envoy knows; None if it does not answer."""
+    return answer["cluster_statuses"] if (answer := ask_envoy(server, pod, "clusters?format=json")) else None
 
 
 def init_containers(pod: Json) -> list[str]:

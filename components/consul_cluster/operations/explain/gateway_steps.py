@@ -1,11 +1,13 @@
 """The steps from a gateway's setting to the instances that get its calls."""
 
 from collections.abc import Iterator, Sequence
+from urllib.parse import quote
 
+from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.sidecar import container_name
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
-from consul_cluster.operations.explain.facts import Json, envoy_clusters, upstream_of
+from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, upstream_of
 from consul_cluster.operations.explain.findings import Finding, endpoints_step, intention_step, logs
 from consul_cluster.operations.gateway_routes import refusal, routes_of, services_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -24,7 +26,7 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     pods = [pod for pod in pods if pod_state(pod) != ENDING]
     if is_api := gateway not in (MESH_GATEWAY, TERMINATING_GATEWAY):
         routes = routes_of(server, own)
-        yield Finding("routes", *_routes(routes))
+        yield Finding("routes", *_routes(routes, only))
         services = [service for route in routes for service in services_of(route)]
     else:
         services = [*settings["terminatingGateway"]] if gateway == TERMINATING_GATEWAY else []
@@ -35,16 +37,22 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     for service in [only] if only else sorted(set(services)):
         upstream = upstream_of(server, own, service, clusters)
         if is_api:
+            if upstream.instances and not upstream.proxies:
+                remedy = f"Add the annotation {MESH} to its pods, or add it to the setting terminatingGateway"
+                yield Finding("upstream", f"no healthy instance of {service} is in the mesh", remedy)
             yield Finding("intention", *intention_step(own, upstream))
         yield Finding("endpoints", *endpoints_step(pods[0], upstream))
+        if gateway == TERMINATING_GATEWAY and settings["terminatingGateway"][service].get("caSecret"):
+            yield Finding("tls", *_verified(server, pods, service))
 
 
-def _routes(routes: Sequence[Json]) -> tuple[str, str]:
+def _routes(routes: Sequence[Json], only: str | None) -> tuple[str, str]:
     if not routes:
         return "Consul has no route for the gateway", "Run pulumi up --refresh"
+    routes = [route for route in routes if not only or only in services_of(route)]
     if refused := [reason for route in routes if (reason := refusal(route))]:
         return refused[0], "Correct the route, or the protocol of its service: docs/gateways.md"
-    return f"Consul accepts all routes ({len(routes)})", ""
+    return f"Consul accepts the routes ({len(routes)})", ""
 
 
 def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
@@ -54,6 +62,18 @@ def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
         name = pod["metadata"]["name"]
         text = f"{name} does not serve: {pod_state(pod)}"
         if not any("running" in each["state"] for each in pod["status"].get("initContainerStatuses", ())):
-            return text, f"See why, such as a missing Secret: kubectl -n {server.naming.namespace} describe pod {name}"
+            if events := server.objects("events", f"--field-selector=involvedObject.name={name},reason=FailedMount"):
+                return f"{text}. {events[-1]['message']}", "Create the Secret, or correct tlsSecret or caSecret"
+            return text, f"See why: kubectl -n {server.naming.namespace} describe pod {name}"
         return text, f"Read {logs(pod, ENVOY)}, and {logs(pod, container_name(server.naming))}"
     return f"all {len(pods)} pods are ready", ""
+
+
+def _verified(server: Server, pods: Sequence[Json], service: str) -> tuple[str, str]:
+    query = f"stats?format=json&filter={quote(f'^cluster[.]{service}[.].*[.]ssl[.]fail_verify_')}"
+    counters = [each for pod in pods for each in (ask_envoy(server, pod, query) or {}).get("stats", ())]
+    if failures := sum(each.get("value", 0) for each in counters):
+        restart = f"kubectl -n {server.naming.namespace} rollout restart deployment/"
+        remedy = f"Check serverName and caSecret, and then run {restart}{server.naming.gateway(TERMINATING_GATEWAY)}"
+        return f"the running pods have rejected the certificate of {service} {failures} times", remedy
+    return f"the gateway has rejected no certificate of {service}", ""

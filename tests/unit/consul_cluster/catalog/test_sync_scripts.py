@@ -66,10 +66,10 @@ def test_a_reserved_name_is_refused(name: str) -> None:
 
 
 def test_only_differences_are_written() -> None:
-    def operations(now: dict[str, Any]) -> list[str]:
+    def operations(now: dict[str, Any], *others: dict[str, str]) -> list[str]:
         node = {"Node": {}, "Services": before["instances"]}
-        checks = [{"CheckID": each["ID"], "Status": "passing"} for each in before["instances"]]
-        transactions = jq(FUNCTIONS + TRANSACTIONS, now, node, checks)
+        checks = [{"CheckID": each["ID"], "ServiceID": each["ID"], "Status": "passing"} for each in before["instances"]]
+        transactions = jq(FUNCTIONS + TRANSACTIONS, now, node, [*checks, *others])
         return [f"{body['Verb']} {kind}" for each in transactions for step in each for kind, body in step.items()]
 
     before = wanted(endpoints({}, {}))
@@ -77,6 +77,7 @@ def test_only_differences_are_written() -> None:
     assert operations(wanted(endpoints({"ready": False}))) == ["set Check", "delete Service"]
     assert operations(wanted(endpoints({}, {}, {}))) == ["set Service", "set Check"]
     assert operations(wanted(endpoints({}, {}), service="false")) == ["delete Service"] * 2
+    assert operations(before, {"CheckID": "other", "ServiceID": ""}) == ["delete Check"]
     before["instances"][0]["Service"] = "vault"
     assert operations(wanted(service="vault")) == ["delete Service"]
 

@@ -22,6 +22,7 @@ from tests.support.settings import as_config
 NAMING = Naming("consul", "consul")
 MESH = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "registerPods": True}
 HTTP = {"configEntries": [{"Kind": "service-defaults", "Name": "web", "Protocol": "http"}]}
+ROUTE = {"Kind": "http-route", "Name": "more"}
 WEB, DB = {"port": 80, "routes": [{"service": "web"}]}, {"port": 5432, "service": "db"}
 
 
@@ -43,14 +44,16 @@ def problems(**settings: Any) -> str:
         ("apiGateways", door(WEB | DB), "both routes and service"),
         ("apiGateways", door(DB | {"service": "consul"}), "other than consul"),
         ("apiGateways", door(WEB | {"routes": [{"service": "web"}] * 2}), "routes[0] has the same host and path"),
-        ("apiGateways", door(WEB | {"routes": [{"service": "web", "host": "*.example.com"}]}), "without a port or *"),
+        ("apiGateways", door(WEB | {"routes": [{"service": "web", "host": "*.example.com"}]}), "without *"),
+        ("apiGateways", door(WEB | {"routes": [{"service": "web", "host": "a.test:80"}]}), "write a.test"),
+        ("apiGateways", door(), "1 to 20 listeners"),
         ("apiGateways", door(WEB | {"routes": [{"service": "web", "path": "/api/*"}]}), "without * or ?"),
         ("terminatingGateway", {"consul": {}}, "other than consul"),
         ("terminatingGateway", {"db": {"caSecret": "ca"}}, "both serverName and caSecret"),
         *(("meshGatewayAddress", each, "without a port") for each in ("10.0.0.1:443", "10.0.0.256", "127.0.0.1")),
         *(
             ("externalServices", {"db": [each]}, "HOST:PORT")
-            for each in ("db", "db:0", "fd00::5:80", "[::]:80", "a/b:80")
+            for each in ("db", "db:0", "fd00::5:80", "[::]:80", "localhost:80", "a/b:80")
         ),
     ],
 )
@@ -68,6 +71,10 @@ def test_an_invalid_setting_is_one_error(key: str, value: Any, message: str) -> 
         ({"apiGateways": door(DB | {"port": 20001})}, "use another port"),
         ({"apiGateways": door(DB), "meshNamespaces": []}, "set meshNamespaces"),
         ({"apiGateways": door(DB), "image": "hashicorp/consul:1.18.2"}, "need Consul 1.19"),
+        *(
+            ({"apiGateways": door(DB), "configEntries": [ROUTE | {"Parents": [parent]}]}, "SectionName: port-5432}")
+            for parent in ({"Name": "door"}, {"Name": "door_gateway", "SectionName": "port-80"})
+        ),
         ({"intentions": {"db": ["door_gateway"]}}, "apiGateways has no door"),
         ({"intentions": {"db": ["terminating_gateway"]}}, "write the calling service"),
         ({"apiGateways": door(DB | {"service": "default"})}, "no pod can register"),
