@@ -151,11 +151,14 @@ def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scen
     assert scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname") == pods
 
 
-def test_a_gateway_reaches_no_server(scene: Scene) -> None:
-    sidecar = container_name(Naming("consul", NAMESPACE))
+def test_a_gateway_listens_at_its_loopback_and_reaches_no_server(scene: Scene) -> None:
+    def answer(deployment: str, url: str) -> str:
+        sidecar = f"--container={container_name(Naming('consul', NAMESPACE))}"
+        return scene.consul.kubectl("exec", f"deployment/{deployment}", sidecar, "--", *CURL, "-k", url, check=False)
+
+    assert answer(DEPLOYMENTS[0], "https://127.0.0.1/health").startswith("ok")
     for deployment in DEPLOYMENTS:
-        curl = ("exec", f"deployment/{deployment}", f"--container={sidecar}", "--", *CURL, "--insecure")
-        assert "timed out" in scene.consul.kubectl(*curl, "https://consul-ui:8501/ui/", check=False).lower()
+        assert "timed out" in answer(deployment, "https://consul-ui:8501/ui/").lower()
 
 
 def test_a_broken_secret_stops_a_rollout_and_a_renewed_one_is_used(scene: Scene, mesh: Consul) -> None:

@@ -61,6 +61,9 @@ def gateway_check:
 
 def gateway: (env.MESH_PORT | tonumber) as $port
     | {Kind: env.GATEWAY_KIND, Port: $port, Meta: {"pod-name": env.POD_NAME}, Checks: [gateway_check, in_maintenance, sidecar_check]}
-    + if env.PUBLIC_ADDRESS then {TaggedAddresses: {wan: {Address: env.PUBLIC_ADDRESS, Port: $port}}} else {} end;
+    + if env.PUBLIC_ADDRESS then {TaggedAddresses: {wan: {Address: env.PUBLIC_ADDRESS, Port: $port}}} else {} end
+    # For `kubectl port-forward`, which connects to the loopback.
+    + if env.GATEWAY_KIND == "api-gateway" then {Proxy: {Config: {envoy_gateway_bind_addresses: {loopback: {Address: "127.0.0.1"}}}}}
+      else {} end;
 
 {ID: $id, Name: env.SERVICE, Address: env.POD_IP} + if $role == "gateway" then gateway else application end

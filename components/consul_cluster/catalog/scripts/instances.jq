@@ -3,7 +3,8 @@
 
 def annotation($name): .metadata.annotations["consul-cluster/" + $name] // "" | trimmed;
 
-def refuse($name; $allowed): error("annotation consul-cluster/\($name) = \(annotation($name)[:200] | tojson) cannot be used; allowed: \($allowed)");
+def refuse($name; $allowed):
+    error("annotation consul-cluster/\($name) = \(annotation($name)[:200] | tojson) cannot be used; allowed: \($allowed)");
 
 def name: (annotation("service") | ascii_downcase) as $given | (if $given == "true" then .metadata.name else $given end) as $name
     | if $name | test("\\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\\z") | not
@@ -18,7 +19,8 @@ def name: (annotation("service") | ascii_downcase) as $given | (if $given == "tr
 def port: annotation("port") as $given | (.spec.ports // []) as $ports
     | if $given == "" then $ports[0]
       else first($ports[] | select($given == .name or $given == "\(.port)"))
-          // refuse("port"; "the name or the number of one of the Service's ports: \($ports | map(.name // .port | tostring) | join(", "))") end;
+          // refuse("port"; "the name or the number of one of the Service's ports: "
+              + ($ports | map(.name // .port | tostring) | join(", "))) end;
 
 # Tags and meta are repeated for each instance, and a transaction has at most 512 KiB.
 def short($name): annotation($name) as $text
@@ -26,7 +28,8 @@ def short($name): annotation($name) as $text
 
 # Consul allows 64 pairs (validateMetadata in agent/structs/structs.go), and this program adds four.
 def meta: (short("meta") | items) as $pairs
-    | if ($pairs | length) <= 60 and all($pairs[]; test("\\A(?!consul-)[a-zA-Z0-9_-]{1,128} *=") and (pair("=").value | utf8bytelength) <= 512)
+    | if ($pairs | length) <= 60
+        and all($pairs[]; test("\\A(?!consul-)[a-zA-Z0-9_-]{1,128} *=") and (pair("=").value | utf8bytelength) <= 512)
       then $pairs | map(pair("=")) | from_entries
       else refuse("meta"; "at most 60 pairs such as version=2, team=shop. A key has letters, digits, _ and -, and does not begin with "
           + "consul-. A value has at most 512 bytes") end;
