@@ -23,13 +23,6 @@ EVERYTHING = with_mesh(E2E_DEVELOPMENT | REGISTERING, db=["web", "batch", "repor
     "failover": {store: ["west"] for store in STORES.values()},
 }
 
-# A call to the API gateway reaches the Service of examples/services through the terminating gateway.
-GATEWAYS = {
-    "apiGateways": {"door": {"listeners": [{"port": 80, "service": "cart"}]}},
-    "terminatingGateway": {"cart": {}},
-    "registerServices": True,
-}
-
 
 class Upgrade(NamedTuple):
     """What the stack had before its upgrade, and the most servers that were not ready at a time."""

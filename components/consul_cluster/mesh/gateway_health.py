@@ -40,12 +40,17 @@ def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     expected = [_SERVES.get(gateway, _HAS_A_LISTENER), *_at_start(gateway, settings)]
     clusters = [_checking(admin, f"serves-{index}", each) for index, each in enumerate(expected)]
     static["clusters"] += clusters
-    filters[:1] = [_answering(filters[0], "/health", clusters[:1]), _answering(filters[0], STARTED_PATH, clusters)]
+    filters[:1] = [_answering(filters[0], "/health", clusters[:1]), _answering(filters[0], STARTED_PATH, clusters[1:])]
     return bootstrap
 
 
 def _at_start(gateway: str, settings: Settings) -> Iterator[_Expectation]:
-    for listener in settings.api_gateways[gateway].listeners if gateway in settings.api_gateways else ():
+    if gateway not in settings.api_gateways:
+        yield _listens(MESH_PORT)
+    # Consul sends nothing for a service without instances, and only external services are sure to have some.
+    if gateway == TERMINATING_GATEWAY and settings.terminating_gateway.keys() & settings.external_services:
+        yield _SERVES[gateway]
+    for listener in (listener for name, _, listener in settings.listeners() if name == gateway):
         yield _listens(listener.port)
         if listener.tls_secret:
             loaded = f"sds.{listener_name(gateway, listener)}.update_success"

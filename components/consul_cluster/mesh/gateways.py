@@ -129,6 +129,9 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
         "http_get": {"path": STARTED_PATH, "port": STATUS_PORT},
         "failure_threshold": _START_SECONDS,
     }
+    if gateway == TERMINATING_GATEWAY:
+        # Its callers follow its health in Consul. An update must not wait for services that are not deployed yet.
+        envoy["readiness_probe"]["http_get"]["path"] = STARTED_PATH
     envoy |= {
         "lifecycle": sleep_before_stop(_DRAIN_SECONDS),
         "liveness_probe": {"http_get": {"path": _ALIVE_PATH, "port": STATUS_PORT}, "timeout_seconds": 5},

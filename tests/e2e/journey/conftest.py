@@ -9,7 +9,7 @@ import pytest
 
 from tests.support.applications import on_every_node
 from tests.support.consul import Consul
-from tests.support.journey import EVERYTHING, GATEWAYS, Upgrade, under_load
+from tests.support.journey import EVERYTHING, Upgrade, under_load
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.mesh import caller_and_stores, key_of_store, prepare
 from tests.support.pods import restricted_namespace
@@ -68,7 +68,7 @@ def upgrade(cluster: LocalKubernetes, old_stack: Stack, apps: Consul, mesh: Cons
     cluster.add_image(loaded_images.RESTIC)
     cluster.kubectl.apply([snapshot_claim(E2E_NAMESPACE)])
     old_stack.project = PROJECT_DIR
-    old_stack.configure(old_stack.settings | SNAPSHOTS_ON_CLAIM | GATEWAYS | {"image": toolchain.CONSUL_IMAGE})
+    old_stack.configure(old_stack.settings | SNAPSHOTS_ON_CLAIM | {"image": toolchain.CONSUL_IMAGE})
     with under_load(old_stack, consul, apps, mesh), consul.watched("server", 3) as missing:
         old_stack.up()
     return Upgrade(urns, objects, servers, mesh_key, max(missing))

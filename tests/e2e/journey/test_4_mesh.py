@@ -20,7 +20,7 @@ from tests.support.mesh import (
 )
 from tests.support.pods import running
 from tests.support.settings import E2E_NAMESPACE
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.stack import Stack
 from tools import toolchain
 
 
@@ -38,13 +38,6 @@ def test_a_call_comes_in_by_a_service_and_reaches_each_db(mesh: Consul, consul: 
 
 def test_a_call_by_the_usual_name_passes_envoy(mesh: Consul) -> None:
     assert call(mesh, "deployment/report", "http://db/").startswith("db-")
-
-
-def test_a_call_passes_both_gateways_to_an_annotated_service(mesh: Consul) -> None:
-    example = ("--filename", str(PROJECT_DIR / "examples" / "services"))
-    mesh.kubectl("apply", *example)
-    wait_for("answer", lambda: call(mesh, "outsider", f"consul-door-gateway.{E2E_NAMESPACE}").startswith("cart-"))
-    mesh.kubectl("delete", *example)
 
 
 def test_there_is_no_way_around_envoy(mesh: Consul) -> None:

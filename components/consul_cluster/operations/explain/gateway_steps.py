@@ -41,6 +41,8 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
                 remedy = f"Add the annotation {MESH} to its pods, or add it to the setting terminatingGateway"
                 yield Finding("upstream", f"no healthy instance of {service} is in the mesh", remedy)
             yield Finding("intention", *intention_step(own, upstream))
+        elif not upstream.instances:
+            yield Finding("upstream", f"{service} has no healthy instance", "Check the name, and register the service")
         yield Finding("endpoints", *endpoints_step(pods[0], upstream))
         if gateway == TERMINATING_GATEWAY and settings["terminatingGateway"][service].get("caSecret"):
             yield Finding("tls", *_verified(server, pods, service))
