@@ -14,6 +14,7 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
+from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR, pod_spec
@@ -80,9 +81,10 @@ def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.Res
     replaced = pulumi.ResourceOptions(
         replace_on_changes=["spec.template.spec.containers[0].env[0]"], delete_before_replace=True
     )
+    annotations = waivers(cluster.settings) | TOKEN_WAIVER | PROBE_WAIVER | WAIT_FOR_ROLLOUT
     return Deployment(
         own,
-        metadata={**_metadata(cluster), "annotations": waivers(cluster.settings) | TOKEN_WAIVER | PROBE_WAIVER},
+        metadata={**_metadata(cluster), "annotations": annotations},
         spec={
             "replicas": 1,
             "selector": {"match_labels": labels},

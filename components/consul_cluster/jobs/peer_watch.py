@@ -12,6 +12,7 @@ from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.identity import PEER_WATCH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, script_pod
+from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
 from consul_cluster.kubernetes.scripts import shell
 
@@ -41,7 +42,7 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
     name = naming.peer_watch
     Deployment(
         name,
-        metadata={**cluster.metadata(name), "annotations": waivers(settings) | PROBE_WAIVER},
+        metadata={**cluster.metadata(name), "annotations": waivers(settings) | PROBE_WAIVER | WAIT_FOR_ROLLOUT},
         spec={
             "replicas": 1,
             "selector": {"match_labels": naming.workload_labels(name)},
