@@ -7,8 +7,8 @@ from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import PROJECT
-from consul_cluster.mesh.gateways import missing_secret_warnings
 from consul_cluster.mesh.intention_warnings import unknown_service_warnings
+from consul_cluster.mesh.secret_warnings import missing_secret_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas

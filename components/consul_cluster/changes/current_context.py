@@ -5,6 +5,8 @@ import subprocess
 from collections.abc import Mapping
 from typing import Any
 
+from consul_cluster.engine.stack import is_connected
+
 
 def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
     """Return what kubectl prints. Raises TimeoutError after `seconds`, or OSError with its last message if it fails."""
@@ -18,6 +20,13 @@ def kubectl(*arguments: str, seconds: float, stdin: str = "") -> str:
     if result.returncode:
         raise OSError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
     return result.stdout
+
+
+def check_context(seconds: float) -> None:
+    """Raise OSError unless the stack has a cluster, and kubectl a context. Without one, it calls localhost:8080."""
+    if not is_connected():
+        raise OSError("this preview has no cluster")
+    kubectl("config", "current-context", seconds=seconds)
 
 
 def check_uid(live: Mapping[str, Any], uid: str) -> None:

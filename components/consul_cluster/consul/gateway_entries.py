@@ -1,7 +1,7 @@
 """The config entries of the gateways, and the settings with which one would not serve: docs/gateways.md. Pure."""
 
 from collections.abc import Iterator
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
 from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
@@ -14,7 +14,7 @@ from consul_cluster.settings.gateway_settings import (
     LinkedService,
     gateway_service,
 )
-from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, key_in, value_in
+from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, key_in, list_in, value_in
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -152,8 +152,7 @@ def _parent_faults(settings: Settings) -> Iterator[_Fault]:
     known = sections | {(gateway, "") for gateway, _ in sections}
     others = {entry["Name"] for entry in settings.config_entries if entry["Kind"] == "api-gateway"}
     for index, entry in enumerate(settings.config_entries):
-        parents = value_in(entry, "Parents")
-        for parent in cast("list[Any]", parents) if isinstance(parents, list) else ():
+        for parent in list_in(entry, "Parents"):
             name, section = (str(value_in(parent, key) or "") for key in ("Name", "SectionName"))
             meant = name in settings.api_gateways.keys() - others or name.endswith(gateway_service(""))
             if meant and (name, section) not in known:

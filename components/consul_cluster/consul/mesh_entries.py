@@ -3,7 +3,7 @@
 import json
 import re
 from collections.abc import Iterator
-from typing import Any, NamedTuple, cast
+from typing import Any, NamedTuple
 
 from consul_cluster.consul.gateway_entries import ConfigEntry, gateway_entries, routed_calls
 from consul_cluster.identity import AGENT, PROJECT
@@ -20,6 +20,7 @@ from consul_cluster.settings.mesh_rule_settings import (
     PROXY_DEFAULTS,
     RESOLVER,
     key_in,
+    list_in,
     value_in,
 )
 from consul_cluster.settings.problems import NOT_SHOWN
@@ -88,15 +89,10 @@ def _source(caller: str) -> dict[str, str]:
 
 def _with_source(entry: ConfigEntry, caller: str) -> ConfigEntry:
     """Return intentions that allow a caller, unless they already say what it may do."""
-    sources = _sources(entry)
+    sources = list_in(entry, "Sources")
     if any(value_in(each, "Name") == caller and not value_in(each, "Peer") for each in sources):
         return entry
     return entry | {key_in(entry, "Sources"): [*sources, _source(caller)]}
-
-
-def _sources(entry: ConfigEntry) -> list[Any]:
-    listed = value_in(entry, "Sources")
-    return cast("list[Any]", listed) if isinstance(listed, list) else []
 
 
 def _take(entries: list[ConfigEntry], kind: str, name: str) -> ConfigEntry:
@@ -142,7 +138,7 @@ def _mentions(settings: Settings) -> Iterator[Mention]:
         if entry["Kind"] != INTENTIONS:
             continue
         yield Mention(entry["Name"], "config_entries", f"[{index}].Name")
-        for number, source in enumerate(_sources(entry)):
+        for number, source in enumerate(list_in(entry, "Sources")):
             if (name := value_in(source, "Name")) and not value_in(source, "Peer"):
                 yield Mention(str(name), "config_entries", f"[{index}].{key_in(entry, 'Sources')}[{number}]")
 

@@ -1,6 +1,7 @@
 """How a gateway's Envoy knows that it serves: README.md beside this file, Gateways. Pure."""
 
 from collections.abc import Iterator
+from itertools import chain
 from typing import Any, NamedTuple
 
 from consul_cluster.consul.agent_config import MESH_PORT
@@ -37,10 +38,10 @@ def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     (admin,) = (cluster for cluster in static["clusters"] if cluster["name"] == "admin")
     (status,) = (listener for listener in static["listeners"] if listener["name"] == "status")
     filters = status["filter_chains"][0]["filters"][0]["typed_config"]["http_filters"]
-    expected = [_SERVES.get(gateway, _HAS_A_LISTENER), *_at_start(gateway, settings)]
-    clusters = [_checking(admin, f"serves-{index}", each) for index, each in enumerate(expected)]
-    static["clusters"] += clusters
-    filters[:1] = [_answering(filters[0], "/health", clusters[:1]), _answering(filters[0], STARTED_PATH, clusters[1:])]
+    expected = {"/health": [_SERVES.get(gateway, _HAS_A_LISTENER)], STARTED_PATH: [*_at_start(gateway, settings)]}
+    names = {each: f"serves-{index}" for index, each in enumerate(dict.fromkeys(chain(*expected.values())))}
+    static["clusters"] += [_checking(admin, name, each) for each, name in names.items()]
+    filters[:1] = [_answering(filters[0], path, [names[each] for each in expected[path]]) for path in expected]
     return bootstrap
 
 
@@ -50,7 +51,7 @@ def _at_start(gateway: str, settings: Settings) -> Iterator[_Expectation]:
     # Consul sends nothing for a service without instances, and only external services are sure to have some.
     if gateway == TERMINATING_GATEWAY and settings.terminating_gateway.keys() & settings.external_services:
         yield _SERVES[gateway]
-    for listener in (listener for name, _, listener in settings.listeners() if name == gateway):
+    for listener in settings.listeners_of(gateway):
         yield _listens(listener.port)
         if listener.tls_secret:
             loaded = f"sds.{listener_name(gateway, listener)}.update_success"
@@ -75,10 +76,10 @@ def _checking(admin: dict[str, Any], name: str, expectation: _Expectation) -> di
     return admin | {"name": name, "health_checks": [check]}
 
 
-def _answering(health: dict[str, Any], path: str, clusters: list[dict[str, Any]]) -> dict[str, Any]:
+def _answering(health: dict[str, Any], path: str, clusters: list[str]) -> dict[str, Any]:
     """Return a filter that answers at a path with 200 if all clusters are healthy."""
     own = {
         "headers": [{"name": ":path", "string_match": {"exact": path}}],
-        "cluster_min_healthy_percentages": {cluster["name"]: {"value": 100} for cluster in clusters},
+        "cluster_min_healthy_percentages": {cluster: {"value": 100} for cluster in clusters},
     }
     return {"name": path, "typed_config": health["typed_config"] | own}

@@ -1,6 +1,5 @@
 """The Deployments of the gateways: into the mesh, out of it, and for peers. See README.md beside this file."""
 
-from collections.abc import Iterator
 from typing import Any
 
 import pulumi
@@ -11,12 +10,10 @@ from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.sidecar import RUN_DIR, sleep_before_stop
-from consul_cluster.changes.current_context import kubectl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
-from consul_cluster.engine.stack import is_connected
 from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
@@ -25,7 +22,6 @@ from consul_cluster.mesh.envoy import LABELS, cluster_mesh_sidecar, envoy_comman
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
-from consul_cluster.settings import PROJECT, Settings
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 
 _REPLICAS = 2
@@ -47,8 +43,6 @@ _ALIVE_PATH = "/metrics?filter=server.live"
 
 # The sidecar's variables that a gateway has too. The others are for annotations, and for a login.
 _SHARED = ("CLIENT_URL", "CLIENT_HOST", "POD_NAME", "POD_UID", "POD_IP", "MESH_PORT", "STATUS_PORT", "GRPC_PORT")
-
-_KUBECTL_SECONDS = 5
 
 
 def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
@@ -83,40 +77,14 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
         PodDisruptionBudget(name, metadata=cluster.metadata(name), spec=budget, opts=opts)
 
 
-def missing_secret_warnings(settings: Settings) -> Iterator[str]:
-    """Yield a warning for each Secret of a gateway that kubectl does not find. It may come with this update."""
-    wanted = {secret for gateway in settings.gateways for secret in _secrets(gateway, settings).values()}
-    if not wanted or not is_connected():
-        return
-    get = ("--namespace", settings.namespace, "get", "secrets", *wanted, "--ignore-not-found", "--output=name")
-    try:
-        # Without a context, kubectl would call localhost:8080.
-        kubectl("config", "current-context", seconds=_KUBECTL_SECONDS)
-        found = kubectl(*get, seconds=_KUBECTL_SECONDS).split()
-    except OSError:
-        return
-    for secret in sorted(name for name in wanted if f"secret/{name}" not in found):
-        yield (
-            f"{PROJECT}: a gateway needs the Secret {secret} in the namespace {settings.namespace}, and the update "
-            "waits for it for at most 10 minutes. Create it, or correct tlsSecret or caSecret"
-        )
-
-
-def _secrets(gateway: str, settings: Settings) -> dict[str, str]:
-    """Return the names of a gateway's Secrets by their folders."""
-    links = settings.terminating_gateway.items() if gateway == TERMINATING_GATEWAY else ()
-    secrets = {secret_dir(service): link.ca_secret for service, link in links}
-    secrets |= {secret_dir(each.port): each.tls_secret for name, _, each in settings.listeners() if name == gateway}
-    return {folder: secret for folder, secret in secrets.items() if secret}
-
-
 def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     """Return the sidecars of a pod in the mesh as a pod of their own, with Envoy in the place of the application."""
     settings, sidecar = cluster.settings, cluster_mesh_sidecar(cluster)
     containers: Any = sidecar.init_containers
     register, envoy = containers
     (run,) = envoy["volume_mounts"]
-    secrets = [(f"secret-{index}", *each) for index, each in enumerate(sorted(_secrets(gateway, settings).items()))]
+    folders = sorted((secret_dir(use), secret) for use, secret in settings.secrets_of(gateway).items())
+    secrets = [(f"secret-{index}", *each) for index, each in enumerate(folders)]
     own = {**_definition(gateway, cluster), "CONFIG_DIR": CONFIG_DIR, **token_environment(acl)}
     register |= {
         "command": envoy_command("gateway", gateway_bootstrap(gateway, settings)),
@@ -147,7 +115,7 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
         ),
     ]
     pod: Any = pod_spec(settings, cluster.naming.gateway(gateway), [envoy], volumes)
-    if any(name == gateway and listener.port < 1024 for name, _, listener in settings.listeners()):
+    if any(listener.port < 1024 for listener in settings.listeners_of(gateway)):
         pod["security_context"] = {**pod["security_context"], "sysctls": [FIRST_UNPRIVILEGED_PORT]}
     return pod | {"init_containers": [register]}
 

@@ -13,9 +13,8 @@ import pulumi
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.catalog.annotation_rules import MESH, PORT
-from consul_cluster.changes.current_context import kubectl
+from consul_cluster.changes.current_context import check_context, kubectl
 from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
-from consul_cluster.engine.stack import is_connected
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import SERVICE_KINDS
@@ -114,11 +113,8 @@ def _ask_kubernetes(namespaces: Collection[str], wanted: set[str]) -> set[str]:
     """Return annotated services in kubectl's current context, until all `wanted` are found. Raises OSError."""
     if not namespaces:
         return set()
-    if not is_connected():
-        raise OSError("this preview has no cluster")
     deadline = time.monotonic() + _WAIT_SECONDS
-    # Without a context, kubectl would call localhost:8080.
-    kubectl("config", "current-context", seconds=_WAIT_SECONDS)
+    check_context(_WAIT_SECONDS)
     found: set[str] = set()
     for namespace in namespaces:
         seconds = max(0, deadline - time.monotonic())

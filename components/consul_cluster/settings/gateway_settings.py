@@ -177,3 +177,14 @@ class GatewaySettings(Topic):
         for name, gateway in self.api_gateways.items():
             for index, listener in enumerate(gateway.listeners):
                 yield name, f".{name}.listeners[{index}]", listener
+
+    def listeners_of(self, gateway: str) -> list[GatewayListener]:
+        """Return a gateway's listeners; only an API gateway has any."""
+        return [listener for name, _, listener in self.listeners() if name == gateway]
+
+    def secrets_of(self, gateway: str) -> dict[str | int, str]:
+        """Return the names of a gateway's Secrets, by the service or the port that each is for."""
+        links = self.terminating_gateway.items() if gateway == TERMINATING_GATEWAY else ()
+        of_links = [(service, link.ca_secret) for service, link in links]
+        of_listeners = [(listener.port, listener.tls_secret) for listener in self.listeners_of(gateway)]
+        return {use: secret for use, secret in (*of_links, *of_listeners) if secret}

@@ -50,6 +50,12 @@ def value_in(stanza: object, key: str) -> Any:
     return values.get(key_in(values, key))
 
 
+def list_in(stanza: object, key: str) -> list[Any]:
+    """Return the list at a key in any spelling; an empty one if the key has no list."""
+    value = value_in(stanza, key)
+    return cast("list[Any]", value) if isinstance(value, list) else []
+
+
 def _letters(key: str) -> str:
     return key.replace("_", "").lower()
 
