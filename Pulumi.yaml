@@ -126,7 +126,7 @@ config:
     default:
     - 1
   agentKeys:
-    description: The generations of the tokens of agents, DNS and the health check, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens of agents, DNS, gateways and the health check, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
   metricsKeys:

@@ -11,9 +11,10 @@ from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.sidecar import RUN_DIR, sleep_before_stop
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import gateway_token
+from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
+from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
@@ -49,12 +50,13 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
     """Create a Deployment and a PodDisruptionBudget for each gateway, after its Service if it has one."""
     naming, settings = cluster.naming, cluster.settings
     services = create_gateway_services(cluster, opts)
+    # A new token replaces the pods. They would keep the old one until it is revoked, and then miss updates for 30 s.
+    token = {f"{PROJECT}/{GENERATION_META}": str(settings.agent_keys[0])} if acl else {}
+    annotations = scrape_annotations(settings) | token
     for gateway in settings.gateways:
         name = naming.gateway(gateway)
         labels = naming.workload_labels(name)
-        pods = with_extra(
-            {"labels": labels | LABELS, "annotations": scrape_annotations(settings)}, settings.extra_metadata.pods
-        )
+        pods = with_extra({"labels": labels | LABELS, "annotations": annotations}, settings.extra_metadata.pods)
         apart: PodAffinityTermArgsDict = {
             "label_selector": {"match_labels": labels},
             "topology_key": "kubernetes.io/hostname",

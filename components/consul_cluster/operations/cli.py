@@ -344,8 +344,8 @@ def tokens(
 ) -> None:
     """Replace the ACL tokens, in two updates of the stack, each with a preview.
 
-    Run it in the directory of the stack's program. A new management token restarts the servers, one at a time; other
-    tokens restart nothing. Other projects must get the outputs managementToken, metricsToken, serviceTokens and
+    Run it in the directory of the stack's program. A new management token restarts the servers, and new agentKeys the
+    gateways, one pod at a time. Other projects must get the outputs managementToken, metricsToken, serviceTokens and
     accessTokens after the first update, so do not use --yes if there are any. If it is interrupted, run it again: it
     continues with the unfinished step. Commit the settings file afterwards.
     """

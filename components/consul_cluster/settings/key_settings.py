@@ -138,7 +138,13 @@ class KeySettings(Topic):
         Generations,
         token_generations("the management token", "a new first number: rolling update of the servers; else in place"),
     ] = (1,)
-    agent_keys: Annotated[Generations, token_generations("the tokens of agents, DNS and the health check")] = (1,)
+    agent_keys: Annotated[
+        Generations,
+        token_generations(
+            "the tokens of agents, DNS, gateways and the health check",
+            "a new first number: rolling update of the gateways; else in place",
+        ),
+    ] = (1,)
     metrics_keys: Annotated[Generations, token_generations("the metrics token")] = (1,)
     service_keys: Annotated[
         Generations, token_generations("the tokens of serviceTokens, accessTokens, outsideAgents and chartNamespace")
