@@ -4,6 +4,7 @@ The stack begins as one of the last release. The files run in the order of their
 """
 
 from collections.abc import Iterator
+from concurrent.futures import Future, ThreadPoolExecutor
 
 import pytest
 
@@ -29,16 +30,24 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernete
         yield cluster
 
 
-@pytest.fixture(scope="package")
-def old_stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Stack:
-    """Return the stack as the last release creates it, with the previous version of Consul."""
+@pytest.fixture(scope="package", autouse=True)
+def creation(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Stack, Future[str]]]:
+    """Yield the stack and its first update. It mostly waits for pods, so the first tests run beside it."""
     cluster.load_image(toolchain.consul_image("consul-previous-image"))
     prepare(cluster)
     folder = tmp_path_factory.mktemp("journey")
     stack = Stack(folder, E2E_NAMESPACE, cluster.kubeconfig, project=extracted(LAST_RELEASE, folder / "release"))
     image = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
     stack.configure(EVERYTHING | {"image": image, "ingressPort": cluster.https_port})
-    stack.up()
+    with ThreadPoolExecutor() as pool:
+        yield stack, pool.submit(stack.up)
+
+
+@pytest.fixture(scope="package")
+def old_stack(creation: tuple[Stack, Future[str]]) -> Stack:
+    """Return the stack as the last release creates it, with the previous version of Consul."""
+    stack, update = creation
+    update.result()
     return stack
 
 

@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import pytest
@@ -91,16 +92,16 @@ def opened(caller: Consul, name: str, targets: Iterable[tuple[str, int]]) -> set
     return {(address, int(port)) for address, port, seconds in said if float(seconds) > 0}
 
 
-@pytest.mark.parametrize("who", ALLOWED)
-def test_only_the_ports_that_each_caller_needs_are_open(
-    callers: dict[str, tuple[Consul, str]], consul: Consul, who: str
-) -> None:
-    caller, name = callers[who]
+def test_only_the_ports_that_each_caller_needs_are_open(callers: dict[str, tuple[Consul, str]], consul: Consul) -> None:
     addresses = {target: consul.address(target) for target in (SERVER, CLIENT)}
     addresses |= {target: callers[target][0].address(callers[target][1]) for target in (WEB, OTHER)}
-    found = opened(caller, name, [(addresses[target], port) for target, ports in TRIED.items() for port in ports])
-    expected = {(addresses[target], port) for target, ports in ALLOWED[who].items() for port in ports}
-    assert found == expected
+
+    def pairs(ports: dict[str, set[int]]) -> set[tuple[str, int]]:
+        return {(addresses[target], port) for target in ports for port in ports[target]}
+
+    with ThreadPoolExecutor(4) as pool:
+        found = dict(zip(callers, pool.map(lambda who: opened(*callers[who], pairs(TRIED)), callers), strict=True))
+    assert found == {who: pairs(ports) for who, ports in ALLOWED.items()}
 
 
 @pytest.mark.parametrize(("who", "answered"), [(WEB, True), (OTHER, False)])
