@@ -1,14 +1,21 @@
-"""A second stack becomes a peer: each finds the other's services, and the mesh fails over."""
+"""A second stack, with gateways, becomes a peer: each finds the other's services, and the mesh fails over."""
 
 import pytest
 
 from consul_cluster.consul_versions import MAINTAINED
 from consul_cluster.image_references import tag_version
 from tests.support.consul import wait_for
-from tests.support.mesh import STORES, no_call_fails, running_stores, with_mesh
+from tests.support.mesh import STORES, call, no_call_fails, running_stores, with_mesh
 from tests.support.operations import consul_cluster
 from tests.support.peers import Site
-from tests.support.stack import Stack
+from tests.support.stack import PROJECT_DIR, Stack
+
+# In the first stack, their pods would slow down all other tests.
+GATEWAYS = {
+    "apiGateways": {"door": {"listeners": [{"port": 80, "service": "cart"}]}},
+    "terminatingGateway": {"cart": {}},
+    "registerServices": True,
+}
 
 
 @pytest.fixture(scope="module")
@@ -24,6 +31,7 @@ def west(cluster, stack, tmp_path_factory):
         meshNamespaces=[west.apps.namespace],
         peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
         intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
+        **GATEWAYS,
     )
     with running_stores(west.apps, replicas=1):
         assert "warning" not in consul_cluster(stack, "peer", stack.name, "west")
@@ -34,6 +42,11 @@ def test_the_peer_finds_the_exported_service(west, apps):
     addresses = sorted(pod["status"]["podIP"] for pod in apps.objects("pods", "--selector=app=app"))
     assert len(addresses) == 3
     wait_for("instances at the peer", lambda: west.imported("app") == addresses)
+
+
+def test_a_call_passes_both_gateways_to_a_service_that_comes_later(west, mesh):
+    west.apps.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
+    wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.west").startswith("cart-"))
 
 
 def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
