@@ -14,7 +14,6 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
-from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
@@ -51,7 +50,8 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
     naming, settings = cluster.naming, cluster.settings
     services = create_gateway_services(cluster, opts)
     # A new token replaces the pods. They would keep the old one until it is revoked, and then miss updates for 30 s.
-    token = {f"{PROJECT}/{GENERATION_META}": str(settings.agent_keys[0])} if acl else {}
+    # In a shared namespace, the admission policy would warn of a key with the project's prefix.
+    token = {GENERATION_META: str(settings.agent_keys[0])} if acl else {}
     annotations = scrape_annotations(settings) | token
     for gateway in settings.gateways:
         name = naming.gateway(gateway)
