@@ -11,6 +11,9 @@ CERTIFICATE_FILES = (1, 19)
 """The first version of Consul whose API gateways read certificates from files."""
 
 MAINTAINED = (2, 1)
+"""The oldest minor version that gets security fixes. It also requires a token for the mesh's private keys."""
+
+PATCHED = (2, 1, 1)
 """The oldest version that has the fixes of all advisories in docs/security.md."""
 
 # The oldest Envoy that a version of Consul lists, the newest Consul first.
@@ -29,13 +32,15 @@ def dotted(version: tuple[int, ...]) -> str:
 
 
 def unmaintained_warning(image: str) -> str | None:
-    """Return one line if the image has a community edition of Consul that gets no more fixes."""
+    """Return one line if the image has a community edition of Consul that lacks security fixes."""
     version = tag_version(image)
-    if not () < version < MAINTAINED or "-ent" in image.rpartition("/")[2]:
+    # A tag such as 2.1 follows the newest patch release, so only its two numbers are compared.
+    if not () < version < PATCHED[: len(version)] or "-ent" in image.rpartition("/")[2]:
         return None
+    unmaintained = "gets no more security fixes, and " if version < MAINTAINED else ""
     return (
-        f"Consul {dotted(version)} gets no more security fixes, and has vulnerabilities that {dotted(MAINTAINED)} "
-        "fixes: docs/security.md, Advisories"
+        f"Consul {dotted(version)} {unmaintained}has vulnerabilities that {dotted(PATCHED)} fixes: "
+        "docs/security.md, Advisories"
     )
 
 

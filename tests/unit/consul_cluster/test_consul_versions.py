@@ -35,13 +35,19 @@ def of_both_roles(settings: Settings, stanza: str) -> Any:
 @pytest.mark.parametrize(
     ("image", "warned"),
     [
-        *((consul(tag), True) for tag in ("1.22.7", "1.22.7-ubi", "2.0.4", "2.0")),
+        *((consul(tag), True) for tag in ("1.22.7", "1.22.7-ubi", "2.0.4", "2.0", "2.1.0", "2.1.0-ubi")),
+        *((consul(tag), False) for tag in ("2.1.1", "2.1", "2.1-ubi", "2.2.0")),
         ("my-enterprise.example/consul:1.22.7", True),
-        *((image, False) for image in (consul("2.1.0"), DIGEST, "hashicorp/consul-enterprise:1.21.19-ent")),
+        *((image, False) for image in (DIGEST, "hashicorp/consul-enterprise:1.21.19-ent")),
     ],
 )
 def test_only_a_version_without_fixes_gets_a_warning(image: str, warned: bool) -> None:
     assert bool(unmaintained_warning(image)) is warned
+
+
+def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
+    expected = "Consul 2.1.0 has vulnerabilities that 2.1.1 fixes: docs/security.md, Advisories"
+    assert unmaintained_warning(consul("2.1.0")) == expected
 
 
 @pytest.mark.parametrize(
