@@ -1,6 +1,7 @@
 """Values that are written in two places."""
 
 import re
+import tomllib
 
 import yaml
 
@@ -8,7 +9,7 @@ from consul_cluster.settings import Settings
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.addons import STORAGE_CLASS
-from tools.toolchain.parts import DEFAULT_CONSUL_VERSION
+from tools.toolchain.parts import DEFAULT_CONSUL_VERSION, PROVIDERS
 
 
 def test_the_default_images_are_those_that_tests_run_on() -> None:
@@ -20,6 +21,14 @@ def test_the_default_images_are_those_that_tests_run_on() -> None:
 def test_the_provisioners_storage_class_is_that_of_production() -> None:
     production = yaml.safe_load((PROJECT_DIR / "Pulumi.prod.yaml").read_text())
     assert production["config"]["consul-cluster:storageClass"] == STORAGE_CLASS
+
+
+def test_other_projects_install_the_tested_providers() -> None:
+    tested = {f"pulumi-{name}=={version}" for name, version in PROVIDERS.items()}
+    package = tomllib.loads((PROJECT_DIR / "pyproject.toml").read_text())["project"]["dependencies"]
+    plugin = (PROJECT_DIR / "plugin" / "requirements.txt").read_text().splitlines()
+    for requirements in (package, plugin):
+        assert {each for each in requirements if each.startswith("pulumi-")} == tested
 
 
 def test_tests_run_with_the_packages_of_the_program() -> None:
