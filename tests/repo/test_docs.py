@@ -13,7 +13,7 @@ from consul_cluster.settings import Settings
 from tests.support.environment import clean_environment
 from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR
-from tools.bench.figures import Figure
+from tools.bench.figures import COLUMNS, Figure, table
 
 PAGES = sorted(PROJECT_DIR / name for name in working_tree("*.md"))
 README = (PROJECT_DIR / "README.md").read_text()
@@ -103,12 +103,20 @@ def test_make_refuses_the_backend_and_passphrase_of_dev(
     assert accepted or f"The stack {stack} needs its own backend" in result.stderr
 
 
-def test_missed_aims_are_marked() -> None:
-    benchmarks = (PROJECT_DIR / "docs" / "benchmarks.md").read_text()
-    lines = [line for line in benchmarks.splitlines() if line.startswith("|")][2:]
-    assert lines
-    for line in lines:
-        what, measured, against, other, _, written = (cell.strip() for cell in line.strip("|").split("|"))
-        samples, others = ([float(cell.split()[0])] if cell else [] for cell in (measured, other))
-        figure = Figure(what, against, written.removesuffix(" (missed)"), samples=samples, other=others)
-        assert figure.row()[-1] == written, what
+def benchmark_rows(markdown: str) -> list[dict[str, str]]:
+    heading, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in markdown.splitlines())
+    # The page's ratios come from unrounded results, so they cannot be computed again.
+    return [dict(zip(heading, row, strict=True)) | {"ratio": ""} for row in rows]
+
+
+def figure_of(row: dict[str, str]) -> Figure:
+    what, result, against, other, _, aim = (row.get(column, "") for column in COLUMNS)
+    samples, others = ([float(cell.split()[0])] if cell else [] for cell in (result, other))
+    return Figure(what, against, aim.removesuffix(" (missed)"), result.partition(" ")[2], samples, others)
+
+
+def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims() -> None:
+    tables = re.findall(r"(?:^\|.*\n)+", (PROJECT_DIR / "docs" / "benchmarks.md").read_text(), re.MULTILINE)
+    assert tables
+    for rows in map(benchmark_rows, tables):
+        assert benchmark_rows(table(map(figure_of, rows))) == rows

@@ -1,4 +1,4 @@
-"""Print the table of docs/benchmarks.md: `make bench`, or `python -m tools.bench --rounds 2 --only mesh`."""
+"""Print the tables of docs/benchmarks.md: `make bench`, or `python -m tools.bench --rounds 2 --only mesh`."""
 
 import tempfile
 from enum import StrEnum
@@ -6,18 +6,16 @@ from pathlib import Path
 from typing import Annotated
 
 import typer
-from rich.box import MARKDOWN
 from rich.console import Console
-from rich.table import Table
 
 from tools import toolchain
 from tools.bench import bring_up, capacity, make_up, previews, scores, sidecars, synced_services
-from tools.bench.figures import Figure
+from tools.bench.figures import Figure, table
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
 class Part(StrEnum):
-    """A part of the table."""
+    """A benchmark with a table of its own."""
 
     SCORES = "scores"
     MAKE = "make"
@@ -46,9 +44,12 @@ def main(
 ) -> None:
     """Measure everything in one run, because ratios depend less on the machine's speed than figures do."""
     console, parts = Console(), only or [*Part]
+    figures: dict[Part, list[Figure]] = {}
     with tempfile.TemporaryDirectory() as folder:
-        checked = scores.measure(Path(folder) / "scores", console) if Part.SCORES in parts else []
-        figures = make_up.measure(Path(folder) / "make", cold, console) if Part.MAKE in parts else []
+        if Part.SCORES in parts:
+            figures[Part.SCORES] = scores.measure(Path(folder) / "scores", console)
+        if Part.MAKE in parts:
+            figures[Part.MAKE] = make_up.measure(Path(folder) / "make", cold, console)
         cluster = LocalKubernetes(name="bench", state=Path(folder) / "devcluster")
         try:
             cluster.up()
@@ -57,18 +58,11 @@ def main(
                 if part in parts:
                     for figure in measure(Path(folder) / part, cluster, rounds, console):
                         console.print(*filter(None, figure.row()), sep=" | ", soft_wrap=True)
-                        figures.append(figure)
+                        figures.setdefault(part, []).append(figure)
         finally:
             cluster.down()
-    Console(width=200).print(table([*figures, *checked]))
-
-
-def table(figures: list[Figure]) -> Table:
-    """Return a table with a row for each figure: its result, that of the comparison, their ratio and the aim."""
-    result = Table("what", "result", "against", "its result", "ratio", "aim", box=MARKDOWN)
-    for figure in figures:
-        result.add_row(*figure.row())
-    return result
+    for part, measured in figures.items():
+        print(f"\nPart `{part}`:\n\n{table(measured)}")
 
 
 typer.run(main)

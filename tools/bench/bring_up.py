@@ -1,4 +1,4 @@
-"""Compare `pulumi up` of a new cluster with `kubectl apply`, and an update and `destroy` with a fixed commit's."""
+"""Compare `pulumi up` of a new cluster with `kubectl apply`, and time a rolling update and `destroy`."""
 
 import json
 import re
@@ -14,10 +14,9 @@ from rich.console import Console
 
 from tests.support.consul import Consul, wait_for
 from tests.support.manifests import deployed
-from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import Stack
-from tools.bench.figures import YARDSTICK, Figure, seconds
+from tools.bench.figures import Figure, seconds
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _AGENTS = 6
@@ -38,14 +37,12 @@ def _measure(
 ) -> list[Figure]:
     stack = Stack(folder, kubeconfig=cluster.kubeconfig)
     stack.configure(settings)
-    yardstick = Stack(folder / "other", kubeconfig=cluster.kubeconfig, project=extracted(YARDSTICK, folder / "program"))
-    yardstick.configure(settings)
     consul = Consul(cluster.kubeconfig, settings["namespace"])
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
-    rolled = Figure(f"{name}: rolling update", f"with commit {YARDSTICK[:7]}", "≤ 0.7")
-    destroy = Figure(f"{name}: destroy", f"with commit {YARDSTICK[:7]}", "≤ 0.4")
+    rolled = Figure(f"{name}: rolling update", aim="≤ 37 s")
+    destroy = Figure(f"{name}: destroy", aim="≤ 27 s")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
     for number in range(rounds):
@@ -61,11 +58,6 @@ def _measure(
         objects.samples.append(len(manifest["items"]))
         rolled.samples.append(_rolling_update(stack))
         destroy.samples.append(_destroy(stack, consul))
-
-        console.print(f"{name}: commit {YARDSTICK[:7]} {number + 1} of {rounds}")
-        yardstick.up()
-        rolled.other.append(_rolling_update(yardstick))
-        destroy.other.append(_destroy(yardstick, consul))
 
         console.print(f"{name}: kubectl apply {number + 1} of {rounds}")
         before = api_calls(consul)

@@ -3,12 +3,12 @@
 import re
 import resource
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from statistics import median
 
-YARDSTICK = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
-"""The version of the program to compare with where kubectl has no counterpart, as for a checked update."""
+COLUMNS = ("what", "result", "compared with", "its result", "ratio", "aim")
+"""The headings of the cells in `Figure.row`."""
 
 
 @dataclass
@@ -39,6 +39,13 @@ class Figure:
         if most is None:
             return False
         return median(self.samples) / (median(self.other) if self.other else 1) > float(most[1])
+
+
+def table(figures: Iterable[Figure]) -> str:
+    """Return a Markdown table with a row for each figure, and without empty columns."""
+    columns = [column for column in zip(COLUMNS, *(each.row() for each in figures), strict=True) if any(column[1:])]
+    heading, *rows = (f"| {' | '.join(cell.strip() for cell in row)} |" for row in zip(*columns, strict=True))
+    return "\n".join([heading, "|---" * len(columns) + "|", *rows])
 
 
 def seconds(action: Callable[[], object]) -> float:

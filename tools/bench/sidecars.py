@@ -15,11 +15,10 @@ from tests.support.applications import account, application
 from tests.support.consul import Consul
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import IDLE, running
-from tests.support.releases import extracted
 from tests.support.settings import E2E_DEVELOPMENT
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.stack import Stack
 from tools import toolchain
-from tools.bench.figures import YARDSTICK, Figure, seconds
+from tools.bench.figures import Figure, seconds
 from tools.bench.usage import next_usage
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -40,7 +39,7 @@ _ANSWER = {
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
     """Bring up a stack with the mesh, and call the same server with and without it, in each round."""
     mesh = prepare(cluster)
-    stack = Stack(folder, kubeconfig=cluster.kubeconfig, project=extracted(YARDSTICK, folder / "program"))
+    stack = Stack(folder, kubeconfig=cluster.kubeconfig)
     stack.configure(with_mesh(E2E_DEVELOPMENT, store=["caller"]))
     pods = [
         web_server("store", port="8080", mesh="true"),
@@ -48,12 +47,9 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         application("caller", IDLE, mesh="store:5432"),
     ]
     accounts = [account(each["metadata"]["name"]) for each in pods]
-    ready = Figure("mesh: a new pod is ready", f"with commit {YARDSTICK[:7]}", "≤ 0.5")
+    ready = Figure("mesh: a new pod is ready", aim="≤ 5 s")
     with stack.updated(E2E_DEVELOPMENT["namespace"]):
-        console.print(f"mesh: new pods, with commit {YARDSTICK[:7]} and with this one")
-        ready.other = [_seconds_until_ready(mesh) for _ in range(rounds)]
-        stack.project = PROJECT_DIR
-        stack.up()
+        console.print("mesh: new pods")
         ready.samples = [_seconds_until_ready(mesh) for _ in range(rounds)]
         with running(mesh, *accounts, *pods):
             return [ready, *_measure(mesh, rounds, console)]
