@@ -14,7 +14,7 @@ spec:
       labels: { app: db }
       annotations:
         consul-cluster/port: "5432"
-        consul-cluster/mesh: "true" # it takes calls, and calls nobody
+        consul-cluster/mesh: "true" # it accepts requests, and has no upstreams
     spec:
       serviceAccountName: db
       securityContext: { runAsNonRoot: true, runAsUser: 10200, seccompProfile: { type: RuntimeDefault } }
