@@ -1,8 +1,10 @@
 """The order of commands of `make up` and `make down`, mostly on kind, with a script in place of each program."""
 
 import os
+import signal
 import socket
 import subprocess
+import sys
 from itertools import product
 from pathlib import Path
 
@@ -12,20 +14,28 @@ PROJECT = Path(__file__).parents[3]
 
 PROGRAM = """#!/bin/sh
 call="${0##*/} $*"
+case $call in
+"python3 -c"*) exit ;;
+python*" tools.make "*) exec "$PYTHON" -S "$@" ;;  # -S leaves only the standard library
+esac
 echo "$call [${KUBECONFIG#$PWD/}]" >> calls
 case $call in
 "$FAILS"*) exit 1 ;;
+"${WAITS:-nothing}"*)
+    trap 'sleep 0.5; echo cancelled >&2; exit 255' INT
+    echo waiting
+    for _ in $(seq 300); do sleep 0.1; done ;;
 "kind get clusters") echo consul-cluster-other; [ ! -e created ] || echo consul-cluster ;;
 "kind create"*) touch created ;;
 "pulumi stack select"*) mkdir -p .state/.pulumi ;;
-"pulumi stack output"*) echo namespace=consul ;;
+"pulumi stack output"*) echo '{"namespace": "consul"}' ;;
 esac
 """
 
 
 @pytest.fixture
 def checkout(tmp_path: Path) -> Path:
-    for name in ("Makefile", "examples"):
+    for name in ("Makefile", "examples", "tools"):
         (tmp_path / name).symlink_to(PROJECT / name)
     programs = tmp_path / ".venv" / "bin"
     programs.mkdir(parents=True)
@@ -35,13 +45,26 @@ def checkout(tmp_path: Path) -> Path:
     return tmp_path
 
 
-def make(checkout: Path, target: str, cluster: str = "kind", fails: str = "nothing", **variables: str) -> str:
-    """Return the calls, each with its kubeconfig, followed by make's errors."""
+def start(checkout: Path, target: str, cluster: str, fails: str, **variables: str) -> subprocess.Popen[str]:
+    """Start make in its own process group, as an interactive shell does."""
     (checkout / "calls").write_text("")
     env = {"PATH": f"{checkout}/.venv/bin:/usr/bin:/bin", "KUBECONFIG": "users", "FAILS": fails, **variables}
-    command = ["make", target, f"CLUSTER={cluster}", "INSTALLED=", "INSTALLED_FOR_TOOLS="]
-    result = subprocess.run(command, cwd=checkout, env=env, capture_output=True, text=True, check=False, timeout=60)
-    return (checkout / "calls").read_text() + result.stderr
+    return subprocess.Popen(
+        ["make", target, f"CLUSTER={cluster}", "INSTALLED=", "INSTALLED_FOR_TOOLS="],
+        cwd=checkout,
+        env=env | {"PYTHON": sys.executable},
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        process_group=0,
+        preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+    )
+
+
+def make(checkout: Path, target: str, cluster: str = "kind", fails: str = "nothing", **variables: str) -> str:
+    """Return the calls, each with its kubeconfig, followed by make's errors."""
+    _, errors = start(checkout, target, cluster, fails, **variables).communicate(timeout=60)
+    return (checkout / "calls").read_text() + errors
 
 
 def test_up_creates_the_cluster_once_and_down_deletes_it(checkout: Path) -> None:
@@ -98,3 +121,23 @@ def test_only_the_lock_of_a_process_that_has_ended_is_removed(checkout: Path, ta
         (locks / f"{name}.json").write_text(f'{{"pid":{pid},"username":"me","hostname":"{host}"}}')
     make(checkout, target)
     assert {lock.stem for lock in locks.iterdir()} == {"running", "elsewhere"}
+
+
+@pytest.mark.parametrize(("target", "command"), [("up", "pulumi up"), ("down", "pulumi destroy")])
+def test_ctrl_c_waits_for_pulumi_and_ends_with_a_message(checkout: Path, target: str, command: str) -> None:
+    (checkout / ".state/.pulumi").mkdir(parents=True)
+    with start(checkout, target, "kind", "nothing", WAITS=command) as process:
+        assert process.stdout
+        assert "waiting\n" in process.stdout
+        os.killpg(process.pid, signal.SIGINT)
+        _, errors = process.communicate(timeout=60)
+    assert process.returncode != 0
+    assert errors.startswith("cancelled\n\nInterrupted. Run the same make command again")
+    assert "Traceback" not in errors
+    assert (checkout / "calls").read_text().splitlines()[-1].startswith(command)
+
+
+def test_preview_passes_its_variables_on(checkout: Path) -> None:
+    assert make(checkout, "preview", "devcluster").endswith("tools.preview dev [users]\n")
+    calls = make(checkout, "preview", "current", STACK="prod", COMMENT="new.md", APPROVED="old.md")
+    assert calls.endswith("tools.preview prod --refresh --comment new.md --approved old.md [users]\n")

@@ -1,0 +1,139 @@
+"""The Makefile's variables, and the decisions and messages that follow from them. Everything here is pure."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from tools.errors import ToolError
+
+DEV_PASSPHRASE = "development"  # noqa: S105 - public, and refused for other stacks
+
+
+@dataclass(frozen=True)
+class Variables:
+    """The values of CLUSTER, STACK, STATE, VENV and KIND_NAME, and the environment of make."""
+
+    cluster: str
+    stack: str
+    state: Path
+    venv: Path
+    kind_name: str
+    environment: Mapping[str, str]
+
+    @property
+    def dev_stack(self) -> str:
+        """Return the name of the stack that gets a default backend and passphrase."""
+        return "kind" if self.cluster == "kind" else "dev"
+
+    @property
+    def disposable(self) -> bool:
+        """Return whether `make down` also deletes Kubernetes."""
+        return self.cluster != "current" and self.stack == self.dev_stack
+
+    @property
+    def backend(self) -> str:
+        """Return the backend that the user has set, or an empty string."""
+        return self.environment.get("PULUMI_BACKEND_URL", "")
+
+    @property
+    def default_backend(self) -> str:
+        """Return the URL of the backend in the checkout."""
+        return f"file://{self.state}"
+
+    @property
+    def kind_kubeconfig(self) -> Path:
+        """Return kind's own kubeconfig, so that the user's current context does not change."""
+        return self.state / "kind.kubeconfig"
+
+    @property
+    def location(self) -> str:
+        """Return the arguments of make that select this Kubernetes."""
+        if self.cluster == "devcluster":
+            return f"CLUSTER=devcluster DEVCLUSTER_NAME={self.environment.get('DEVCLUSTER_NAME') or 'dev'}"
+        return f"CLUSTER={self.cluster}"
+
+    @property
+    def location_file(self) -> Path | None:
+        """Return the file with the location of the last `make up`. Only dev in the default backend has one."""
+        return self.state / "runs-on" if self.stack == "dev" and self.backend in ("", self.default_backend) else None
+
+
+def check_names(given: Variables) -> None:
+    """Refuse an unknown CLUSTER, and a STACK that is not a name."""
+    if given.cluster not in ("devcluster", "kind", "current"):
+        raise ToolError(
+            f'CLUSTER = "{given.cluster}" cannot be used; allowed: devcluster (the default, a local Kubernetes), '
+            "kind (in Docker), current (the current context of your kubeconfig). For example: make up CLUSTER=kind"
+        )
+    if not re.fullmatch(r"[-A-Za-z0-9_./]+", given.stack):
+        raise ToolError(
+            f'STACK = "{given.stack}" cannot be used; allowed: the name of a stack, such as dev. '
+            "Use only letters, digits and the characters - _ . /"
+        )
+
+
+def check_own_backend(given: Variables) -> None:
+    """Refuse the default backend and passphrase for any stack but the one for development."""
+    passphrase = given.environment.get("PULUMI_CONFIG_PASSPHRASE")
+    if given.stack != given.dev_stack and (given.backend == given.default_backend or passphrase == DEV_PASSPHRASE):
+        raise ToolError(
+            f"The stack {given.stack} needs its own backend and its own passphrase or secrets provider: those that "
+            f"this shell has from `make env` are for {given.dev_stack} only. Use another shell; see docs/production.md."
+        )
+
+
+def check_location(given: Variables, recorded: str) -> None:
+    """Refuse another Kubernetes than the recorded one: `make down` would empty the state and leave the pods."""
+    if recorded != given.location:
+        raise ToolError(
+            f"The stack dev of this checkout runs with {recorded}, not with {given.location}. To move it, first "
+            f"destroy it: make down {recorded}. If that cluster is gone, delete {given.location_file}."
+        )
+
+
+def exports(given: Variables) -> list[str]:
+    """Return the lines of `make env` that select kind's kubeconfig, the backend and the passphrase."""
+    lines = [f'export KUBECONFIG="{given.kind_kubeconfig}"'] if given.cluster == "kind" else []
+    if given.stack == given.dev_stack:
+        lines += [
+            f'export PULUMI_BACKEND_URL="${{PULUMI_BACKEND_URL:-{given.default_backend}}}"',
+            f'export PULUMI_CONFIG_PASSPHRASE="${{PULUMI_CONFIG_PASSPHRASE-{DEV_PASSPHRASE}}}"',
+        ]
+    return lines
+
+
+def kind_commands(name: str, kubeconfig: Path) -> dict[str, list[str]]:
+    """Return the commands for a kind cluster, by their verbs."""
+    flags = ["--name", name, "--kubeconfig", str(kubeconfig)]
+    return {
+        "get": ["kind", "get", "clusters"],
+        "create": ["kind", "create", "cluster", *flags, "--config", "examples/kind/cluster.yaml"],
+        "export": ["kind", "export", "kubeconfig", *flags],
+        "delete": ["kind", "delete", "cluster", *flags],
+    }
+
+
+def has_ingress_port(settings: str, port: str) -> bool:
+    """Return whether the text of a stack's settings file sets ingressPort to the port."""
+    return bool(re.search(rf'ingressPort: "?{port}\b', settings))
+
+
+def next_steps(given: Variables, outputs: Mapping[str, object]) -> list[str]:
+    """Return the last lines of `make up`, given the stack's outputs."""
+    stack = f"--stack {given.stack}"
+    lines: list[str] = []
+    if url := outputs.get("uiUrl"):
+        lines.append(f"The web UI: {url} (its CA: pulumi stack output caCertificate {stack})")
+    if given.stack == given.dev_stack and outputs.get("managementToken"):
+        cluster = "" if given.cluster == "devcluster" else f" CLUSTER={given.cluster}"
+        lines += [
+            "Set up the shell for pulumi and kubectl:",
+            f'    eval "$(make -s env{cluster})"',
+            "Then get the token to log in with, store a value, and change a setting:",
+            f"    pulumi stack output managementToken --show-secrets {stack}",
+            f"    kubectl -n {outputs['namespace']} exec consul-0 -- "
+            "consul kv put -token-file /consul/acl/management-token hello world",
+            f"    pulumi config set clientReplicas 5 {stack} && pulumi up {stack}",
+        ]
+    return lines
