@@ -96,7 +96,8 @@ def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, cons
     write()
     with running(mesh, account("odd"), application("odd", port="8080", mesh="odd:5432")):
         assert {*refusals(mesh, "odd").values()} == {0}
-        write(EnvoyExtensions=[{"Name": "builtin/lua", "Arguments": {"Listener": "inbound", "Script": "not Lua"}}])
+        # Consul passes on any size, and Envoy allows at most 8192 KiB.
+        write(MaxRequestHeadersKB=9000)
         wait_for("refusal", lambda: refusals(mesh, "odd")["envoy_listener_manager_lds_update_rejected"])
         assert "rejected" in mesh.kubectl("logs", "odd", "--container=consul-envoy")
     consul.consul("config", "delete", "-kind=service-defaults", "-name=odd")

@@ -14,7 +14,7 @@ import pytest
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
-from tests.support.image import debian_program
+from tests.support.image import image_command
 from tests.support.loopback_cluster import SERVERS, TOKEN, LoopbackCluster, loopback_cluster
 from tests.support.scripts import write_program
 
@@ -69,7 +69,7 @@ def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(clus
     )
     server, calls = cluster.leader() if leads else follower(cluster), tmp_path / "calls"
     for name in ("curl", "jq"):
-        real = shlex.join(debian_program(name))
+        real = shlex.join(image_command(name))
         write_program(cluster.folder / "image", name, f'echo {name} "$*" >>{calls}; exec {real} "$@"')
     process, started = cluster.processes[server], time.monotonic()
     process.terminate()

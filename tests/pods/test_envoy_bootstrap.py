@@ -18,7 +18,7 @@ import pytest
 
 from consul_cluster import mesh_sidecar
 from tests.support.consul import wait_for
-from tests.support.image import debian_program
+from tests.support.image import image_command
 from tests.support.own_ca import ca
 from tools import toolchain
 from tools.toolchain.envoy_archive import PROGRAM
@@ -35,7 +35,7 @@ def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
     *_, annotations, _, program, template = register["command"]
     environment = {each["name"]: each.get("value", "") for each in register["env"]}
     environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder)} | pod
-    jq = [*debian_program("jq"), "--null-input"]
+    jq = [*image_command("jq"), "--null-input"]
     inputs = (
         subprocess.check_output([*jq, "--arg", "role", "mesh", annotations], env=environment)
         + b'{"Node": {"Datacenter": "dc1"}}'

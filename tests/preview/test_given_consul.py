@@ -19,7 +19,7 @@ def run_toolchain(consul: Path, cache: Path, *arguments: str) -> subprocess.Comp
 
 def test_the_image_has_the_given_consul_under_its_version_and_the_default_tag(tmp_path: Path) -> None:
     (tmp_path / "parts").mkdir()
-    for part in map(toolchain.part_folder, ("debian", "curl")):
+    for part in map(toolchain.part_folder, ("debian", "curl", "jq")):
         (tmp_path / "parts" / part.name).symlink_to(part)
     given = toolchain.binary("consul-previous")
     built = run_toolchain(given, tmp_path, "build", "consul-image")

@@ -9,14 +9,9 @@ from pathlib import Path
 from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, read_program
 from tests.support.scripts import write_program
 from tools import toolchain
-from tools.toolchain import shared_libraries
+from tools.toolchain import consul_archive
 
-
-@cache
-def debian_program(name: str) -> list[str]:
-    """Return the command that runs the image's curl, getent or jq."""
-    root = toolchain.part_folder("curl") / "root"
-    return [*shared_libraries.loader(root), str(root / "usr/bin" / name)]
+image_command = cache(consul_archive.command)
 
 
 def image_path(folder: Path, *, busybox_shell: bool = False) -> str:
@@ -33,7 +28,7 @@ def image_path(folder: Path, *, busybox_shell: bool = False) -> str:
         }
         for name in ("sh", *IMAGE_PROGRAMS):
             if name in ("curl", "jq"):
-                write_program(image, name, f'exec {shlex.join(debian_program(name))} "$@"')
+                write_program(image, name, f'exec {shlex.join(image_command(name))} "$@"')
             else:
                 (image / name).symlink_to(others.get(name, busybox))
     return f"{folder}:{image}"

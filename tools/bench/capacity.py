@@ -20,7 +20,7 @@ from consul_cluster.catalog.sidecar import sidecar_command
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.image import debian_program
+from tests.support.image import image_command
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import running
 from tests.support.stack import PROJECT_DIR, Stack
@@ -210,7 +210,7 @@ def _definition(number: int, address: str) -> str:
     pod = {"SERVICE": f"service-{number}", "POD_NAME": "@ID@", "POD_NAMESPACE": "mesh", "POD_IP": address}
     pod |= {"PORT": "8080", "MESH": upstreams, "MESH_PORT": str(MESH_PORT), "STATUS_PORT": str(STATUS_PORT)}
     named = {"role": "mesh", "id": "@ID@", "status": "passing", "stopping": "", "maintenance": ""}
-    jq = [*debian_program("jq"), *(word for name, value in named.items() for word in ("--arg", name, value))]
+    jq = [*image_command("jq"), *(word for name, value in named.items() for word in ("--arg", name, value))]
     *_, annotations, definition = sidecar_command("mesh")
     read = subprocess.check_output([*jq, "--null-input", annotations], env=pod)
     made = subprocess.check_output([*jq, "--compact-output", definition], input=read, env=pod).decode()

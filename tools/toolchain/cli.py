@@ -11,7 +11,7 @@ import typer
 from tools import toolchain
 from tools.command_group import Commands
 from tools.toolchain import cache, parts, timings
-from tools.toolchain.part_kinds import Part
+from tools.toolchain.part_kinds import ConsulPart, Part
 
 app = typer.Typer(
     cls=Commands,
@@ -112,6 +112,17 @@ def times() -> None:
 def path(program: Annotated[str, typer.Argument(help="Such as kubectl.")]) -> None:
     """Print the path of a program."""
     print(toolchain.binary(program))
+
+
+@app.command()
+def consul_source() -> None:
+    """Write the source of each Consul beside its go.mod, where `go mod tidy` needs it."""
+    from tools.toolchain.consul_source import write
+
+    for part in parts.ALL:
+        if isinstance(part, ConsulPart):
+            write(part, part.module)
+            print(part.module)
 
 
 @app.command()

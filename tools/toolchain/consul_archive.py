@@ -32,11 +32,11 @@ def make(part: ConsulImagePart, to: Path, task: Task) -> None:
 
 def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: str = "") -> None:
     """Write an archive of Consul's image with a version as its tag; `programs` are Consul's."""
-    debian, curl = (named(part).folder for part in ("debian", "curl"))
+    debian = named("debian").folder
     nodes = [
         *image_writer.busybox(debian / "bin" / "busybox"),
         *programs,
-        *(node for name in ("curl", "getent", "jq") for node in _with_libraries(f"/usr/bin/{name}", curl / "root")),
+        *_with_libraries("curl", "getent", "jq"),
         # The C library resolves names as Go does: /etc/hosts first, then DNS.
         image_writer.file("/etc/nsswitch.conf", b"hosts: files dns\n", mode=0o644),
         image_writer.file("/etc/passwd", _PASSWD.encode(), mode=0o644),
@@ -61,7 +61,21 @@ def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: 
     )
 
 
-def _with_libraries(program: str, root: Path) -> list[image_writer.Node]:
-    file = root / program.lstrip("/")
-    libraries = shared_libraries.of(file, root)
-    return [image_writer.file(path, source) for path, source in {program: file, **libraries}.items()]
+def command(name: str) -> list[str]:
+    """Return the command that runs the image's curl, getent or jq on this machine."""
+    return [*shared_libraries.loader(*_roots()), str(_program(name))]
+
+
+def _roots() -> list[Path]:
+    return [(named(part).folder / "root").resolve() for part in ("curl", "jq")]
+
+
+def _program(name: str) -> Path:
+    return next(file for root in _roots() for place in ("usr/bin", "bin") if (file := root / place / name).exists())
+
+
+def _with_libraries(*names: str) -> list[image_writer.Node]:
+    files: dict[str, Path] = {}
+    for name in names:
+        files |= {f"/usr/bin/{name}": _program(name), **shared_libraries.of(_program(name), *_roots())}
+    return [image_writer.file(path, source) for path, source in files.items()]

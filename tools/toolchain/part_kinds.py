@@ -103,6 +103,27 @@ class GoPart(Part):
 
 
 @dataclass(frozen=True)
+class ConsulPart(GoPart):
+    """Consul, from a copy of its main module that `consul_source` edits."""
+
+    version: str = field(kw_only=True)
+    checksum: str = field(kw_only=True)
+    """Go's hash of the main module. go.sum has none for a module that a folder replaces."""
+
+    @property
+    def replacements(self) -> Path:
+        """Return the folder of the Go files that are added to the copy."""
+        return HERE / "go" / "consul-replacements"
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Also yield the main module's hash, and the edits."""
+        yield from super().ingredients()
+        yield self.checksum.encode()
+        for path in (HERE / "consul_source.py", *sorted(self.replacements.rglob("*.go"))):
+            yield path.read_bytes()
+
+
+@dataclass(frozen=True)
 class GoCompilerPart(Part):
     """The pinned Go. It is in no part's `needs`: a result depends on Go's version, not on where Go came from."""
 

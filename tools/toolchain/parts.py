@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import platform
+import shutil
+
 from tools.toolchain import given_consul
 from tools.toolchain.errors import ToolchainError
 from tools.toolchain.part_kinds import (
     PARTS,
     CondaPart,
     ConsulImagePart,
+    ConsulPart,
     DebianPart,
     EnvoyImagePart,
     GivenPart,
@@ -29,6 +33,10 @@ CONSUL_VERSION = given_consul.version(_GIVEN_CONSUL) if _GIVEN_CONSUL else DEFAU
 CONSUL_IMAGE = f"hashicorp/consul:{CONSUL_VERSION}"
 PREVIOUS_CONSUL_VERSION = "1.22.6"
 """The last default version, from which tests upgrade."""
+_CONSUL_CHECKSUMS = {
+    DEFAULT_CONSUL_VERSION: "h1:XSVUnB1lMFFZPTPuUJ15YebygLyBwBstFj5He24MU6U=",
+    PREVIOUS_CONSUL_VERSION: "h1:88IgAZk0XeUEs3oWaUTpYQSSIcFvSHMZWI1ECIionmw=",
+}
 PULUMI_VERSION = "3.280.0"
 PULUMI_PACKAGE_VERSION = "3.272.0"
 """The version of Pulumi's Python package, which appears later than the engine."""
@@ -97,6 +105,19 @@ def _provider(name: str) -> GoPart:
     )
 
 
+def _consul(name: str, version: str, cpu_seconds: int, *, after: str = "") -> ConsulPart:
+    checksum = _CONSUL_CHECKSUMS[version]
+    return ConsulPart(name, makes=(name,), after=after, cpu_seconds=cpu_seconds, version=version, checksum=checksum)
+
+
+def _jq() -> Part:
+    """Return conda-forge's jq 1.8, as in the official image, if it can be installed; otherwise the distribution's."""
+    current = CondaPart("jq")
+    if current.built or (platform.machine() == "x86_64" and shutil.which("micromamba")):
+        return current
+    return DebianPart("jq", packages=("jq",), closure=True, without=("libc6",))
+
+
 def _checker(name: str, variable: str, cpu_seconds: int, *tags: str) -> GoPart:
     version = CHECKER_VERSIONS[name]
     return GoPart(name, makes=(name,), variables=((variable, version),), tags=tags, cpu_seconds=cpu_seconds)
@@ -134,11 +155,15 @@ CLUSTER = (
     _in_kubernetes_module("coredns", "./coredns", 4),
     GivenPart("consul", makes=("consul",), program=_GIVEN_CONSUL)
     if _GIVEN_CONSUL
-    else GoPart("consul", makes=("consul",), cpu_seconds=180),
-    DebianPart("curl", packages=("curl", "jq", "libc-bin"), closure=True),
+    else _consul("consul", DEFAULT_CONSUL_VERSION, 180),
+    DebianPart("curl", packages=("curl", "libc-bin"), closure=True),
+    _jq(),
     # The examples run the image with the default tag.
     ConsulImagePart(
-        "consul-image", needs=("consul", "debian", "curl"), version=CONSUL_VERSION, other_tag=DEFAULT_CONSUL_VERSION
+        "consul-image",
+        needs=("consul", "debian", "curl", "jq"),
+        version=CONSUL_VERSION,
+        other_tag=DEFAULT_CONSUL_VERSION,
     ),
     _in_kubernetes_module("ingress", "./ingress", 1),
     _in_kubernetes_module(
@@ -165,9 +190,9 @@ ENGINE = (
 """The parts of Pulumi, for machines that have none installed."""
 
 CHECKERS = (
-    GoPart("consul-previous", makes=("consul-previous",), after="consul", cpu_seconds=60),
+    _consul("consul-previous", PREVIOUS_CONSUL_VERSION, 60, after="consul"),
     ConsulImagePart(
-        "consul-previous-image", needs=("consul-previous", "debian", "curl"), version=PREVIOUS_CONSUL_VERSION
+        "consul-previous-image", needs=("consul-previous", "debian", "curl", "jq"), version=PREVIOUS_CONSUL_VERSION
     ),
     _checker(
         "promtool",

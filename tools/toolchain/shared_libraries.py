@@ -9,24 +9,24 @@ from tools.commands import run
 from tools.toolchain.errors import ToolchainError
 
 
-def of(program: Path, root: Path) -> dict[str, Path]:
-    """Return the libraries of `program`: files in `root` by their paths in an image."""
-    return listed(run([*loader(root), "--list", program], error=ToolchainError).stdout, root)
+def of(program: Path, *roots: Path) -> dict[str, Path]:
+    """Return the libraries of `program`: files in `roots` by their paths in an image."""
+    return listed(run([*loader(*roots), "--list", program], error=ToolchainError).stdout, *roots)
 
 
-def loader(root: Path) -> list[str]:
-    """Return the command that runs a program with the libraries in `root`."""
-    program = next(path for path in root.rglob("ld-linux*.so.*") if not path.is_symlink())
-    folders = ":".join(str(root / usr / program.parent.name) for usr in ("lib", "usr/lib"))
+def loader(*roots: Path) -> list[str]:
+    """Return the command that runs a program with the libraries in `roots`. The first root has the C library."""
+    program = next(path for path in roots[0].rglob("ld-linux*.so.*") if not path.is_symlink())
+    folders = ":".join(str(root / usr / program.parent.name) for root in roots for usr in ("lib", "usr/lib"))
     return [str(program), "--inhibit-cache", "--library-path", folders]
 
 
-def listed(text: str, root: Path) -> dict[str, Path]:
-    """Parse the output of a loader's `--list`. Raise ToolchainError if a library is not in `root`."""
+def listed(text: str, *roots: Path) -> dict[str, Path]:
+    """Parse the output of a loader's `--list`. Raise ToolchainError if a library is in none of `roots`."""
     files: dict[str, Path] = {}
     for name, found in re.findall(r"^\s*(\S+) => (.+?)(?: \(0x[0-9a-f]+\))?$", text, re.MULTILINE):
-        if not Path(found).is_relative_to(root):
-            raise ToolchainError(f"{name} is not in {root}: {found}")
+        if not any(map(Path(found).is_relative_to, roots)):
+            raise ToolchainError(f"{name} is not in {' or '.join(map(str, roots))}: {found}")
         # Programs name the loader by an absolute path. The loader finds the other libraries in /usr/lib.
         files[name if name.startswith("/") else f"/usr/lib/{name}"] = Path(found)
     return files

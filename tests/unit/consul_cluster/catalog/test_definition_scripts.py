@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster.catalog.sidecar import sidecar_command
-from tests.support.image import debian_program
+from tests.support.image import image_command
 
 POD = {"SERVICE": "web", "POD_IP": "10.0.0.1", "POD_NAME": "a", "POD_NAMESPACE": "b", "PORT": "80"}
 
@@ -24,7 +24,7 @@ def definition(role: str = "service", stopping: str = "", **environment: str) ->
     *_, annotations, program = sidecar_command(role)
     named = {"role": role, "id": "web-1", "status": "passing", "stopping": stopping, "maintenance": ""}
     options = [word for name, value in named.items() for word in ("--arg", name, value)]
-    jq, variables = debian_program("jq"), POD | environment
+    jq, variables = image_command("jq"), POD | environment
     pod = subprocess.check_output([*jq, *options, "--null-input", annotations], env=variables)
     return json.loads(subprocess.check_output([*jq, *options, program], input=pod, env=variables))
 

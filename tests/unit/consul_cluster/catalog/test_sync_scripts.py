@@ -11,14 +11,14 @@ from hypothesis import strategies as st
 from consul_cluster.catalog.sync import sync_command, sync_environment
 from consul_cluster.naming import Naming
 from tests.support.graph import development
-from tests.support.image import debian_program
+from tests.support.image import image_command
 
 *_, FUNCTIONS, INSTANCES, TRANSACTIONS = sync_command()
 SETTINGS = development(client_namespaces=["shop", "bank"], register_services=True, service_logins=["bank/vault"])
 
 
 def jq(program: str, *inputs: Any) -> list[Any]:
-    command = [*debian_program("jq"), "--null-input", "--compact-output", program]
+    command = [*image_command("jq"), "--null-input", "--compact-output", program]
     environment, text = sync_environment(Naming("consul", "consul"), SETTINGS), "".join(map(json.dumps, inputs))
     return [*map(json.loads, subprocess.check_output(command, input=text.encode(), env=environment).splitlines())]
 
