@@ -94,7 +94,7 @@ docs: $(INSTALLED) ## Generate the reference pages and Pulumi.yaml's settings
 	@$(VENV)/python -m tools.reference
 
 .PHONY: bench
-bench: tools checkers ## Measure, and print the table of docs/benchmarks.md
+bench: tools checkers ## Measure, and print the tables of docs/benchmarks.md
 	$(VENV)/python -m tools.bench
 
 ##@ Prepare

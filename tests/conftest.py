@@ -26,7 +26,7 @@ def pytest_sessionfinish(session):
     gaps = [(item.name, *value) for item in items for key, value in item.user_properties if key == "gap"]
     if gaps:
         print("\n\nThe longest gap between two writes:")
-    for test, seconds, aim in gaps:
-        print(f"{seconds:6.2f} s, aim {aim:4g} s {'(missed)' if seconds > aim else '':8} {test}")
+    for test, seconds, aim, limit in gaps:
+        print(f"{seconds:6.2f} s, aim {aim:4g} s {'(missed)' if seconds > aim else '':8} limit {limit:5.2f} s {test}")
         if seconds > aim and session.config.option.soak:
             session.exitstatus = pytest.ExitCode.TESTS_FAILED

@@ -1,4 +1,4 @@
-# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area.
+# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area, and `make soak`.
 name: Tests
 
 on:
@@ -40,7 +40,8 @@ jobs:
       fail-fast: false
       matrix:
         area: ${{ fromJSON(needs.test.outputs.areas) }}
-        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: journey }] # those of `make test`
+        # Those of `make test`.
+        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: contracts }, { area: journey }]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -56,12 +57,25 @@ jobs:
         with:
           arguments: e2e AREA=${{ matrix.area }}
 
+  soak:
+    needs: test
+    if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/make
+        with:
+          arguments: soak
+
   # The only job with the official images and the pinned release of Pulumi.
   kind:
     strategy:
       fail-fast: false
       matrix:
-        upgrade: ["", "hashicorp/consul:2.1.0"]
+        upgrade: ["", "hashicorp/consul:2.1.1"]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:

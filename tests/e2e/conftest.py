@@ -6,13 +6,13 @@ from typing import Any
 import pytest
 
 from tests.support.applications import on_every_node
+from tests.support.calibration import gap_limit, probed
 from tests.support.consul import Consul
 from tests.support.diagnosis import diagnosis
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION, REGISTERING
 from tests.support.stack import Stack
-from tests.support.writes import LONGEST_GAP_SECONDS
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
@@ -98,14 +98,16 @@ def settings(stack: Stack) -> Iterator[dict[str, Any]]:
 
 
 @pytest.fixture
-def check_gap(request: pytest.FixtureRequest) -> Callable[[float, float], None]:
-    """Return a function that reports the longest gap between two writes beside its aim, both in seconds.
+def check_gap(request: pytest.FixtureRequest) -> Iterator[Callable[[float, float], None]]:
+    """Yield a function that compares the longest gap between two writes with its aim, both in seconds.
 
-    An outage fails the test. A missed aim fails only `make soak`, at its end: the gap also depends on the machine.
+    The limit is the aim, scaled by how slow the machine was during the test. `make soak` demands the aim itself.
     """
 
     def check(seconds: float, aim: float) -> None:
-        request.node.user_properties.append(("gap", (seconds, aim)))
-        assert seconds <= max(aim, LONGEST_GAP_SECONDS), "the writes had an outage"
+        limit = gap_limit(aim, durations)
+        request.node.user_properties.append(("gap", (seconds, aim, limit)))
+        assert seconds <= limit, f"no write for {seconds:.2f} s; the aim is {aim:g} s, on this machine {limit:.2f} s"
 
-    return check
+    with probed() as durations:
+        yield check

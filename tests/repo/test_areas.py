@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from tests.support.areas import AREAS, chosen, entries_of
+from tests.support.calibration import REFERENCE_SECONDS, gap_limit
 from tests.support.stack import PROJECT_DIR
 from tools.toolchain.cli import _wanted
 
@@ -53,14 +54,24 @@ def test_an_unknown_area_is_refused_with_the_list(value):
         chosen(value)
 
 
-@pytest.mark.parametrize(("gap", "options", "code"), [(2, [], 0), (2, ["--soak=1"], 1), (11, [], 1)])
-def test_a_missed_aim_fails_only_a_soak_and_an_outage_every_run(tmp_path, gap, options, code):
+@pytest.mark.parametrize(
+    ("aim", "slowdown", "limit"), [(1, 0.5, 1), (1, 1, 1), (2, 1.5, 3), (1, 50, 3), (5, 3, 10), (60, 3, 60)]
+)
+def test_the_limit_of_a_gap_follows_the_machine_within_bounds(aim, slowdown, limit):
+    assert gap_limit(aim, [slowdown * REFERENCE_SECONDS]) == pytest.approx(limit)
+
+
+@pytest.mark.parametrize(("slowdown", "options", "code"), [(1, [], 1), (3, [], 0), (3, ["--soak=1"], 1)])
+def test_only_a_slow_machine_excuses_a_missed_aim_and_not_in_a_soak(tmp_path, slowdown, options, code):
     shutil.copy(PROJECT_DIR / "tests" / "conftest.py", tmp_path)
     (tmp_path / "test_gaps.py").write_text(
         "from tests.e2e.conftest import check_gap\n"
-        f"def test_slow(check_gap): check_gap({gap}, 1)\n"
+        "from tests.support import calibration\n"
+        f"calibration._probe = lambda: {slowdown * REFERENCE_SECONDS}\n"
+        "def test_slow(check_gap): check_gap(2, 1)\n"
         "def test_quick(check_gap): check_gap(0.25, 1)\n"
     )
-    result = run_pytest(tmp_path, *options)
+    result, limit = run_pytest(tmp_path, *options), f"limit {slowdown}.00 s"
     assert result.returncode == code
-    assert f"{gap}.00 s, aim 1 s (missed) test_slow 0.25 s, aim 1 s test_quick" in " ".join(result.stdout.split())
+    report = f"2.00 s, aim 1 s (missed) {limit} test_slow 0.25 s, aim 1 s {limit} test_quick"
+    assert report in " ".join(result.stdout.split())

@@ -1,8 +1,6 @@
 """`make up CLUSTER=kind` with the real kind, as far as it gets without Docker."""
 
 import json
-import re
-import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -11,9 +9,9 @@ import pytest
 import yaml
 
 from consul_cluster.settings import Settings
-from tests.support.environment import clean_environment
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
+from tools.make.variables import kind_commands
 
 EXAMPLE = PROJECT_DIR / "examples" / "kind"
 
@@ -26,10 +24,8 @@ def without_docker(*command: str) -> subprocess.CompletedProcess[str]:
 @pytest.mark.parametrize("verb", ["get", "create", "export", "delete"])
 def test_kind_accepts_the_commands_of_the_makefile(verb: str, tmp_path: Path) -> None:
     """kind reads its arguments and its configuration before it calls Docker."""
-    make = ["make", "--dry-run", "kind", "down", "CLUSTER=kind", f"STATE={tmp_path}"]
-    recipes = subprocess.check_output(make, cwd=PROJECT_DIR, env=clean_environment(), text=True)
-    (command,) = re.findall(rf"kind {verb} [^;)]*", recipes)
-    assert 'exec: "docker": executable file not found' in without_docker(*shlex.split(command)).stderr
+    command = kind_commands("consul-cluster", tmp_path / "kind.kubeconfig")[verb]
+    assert 'exec: "docker": executable file not found' in without_docker(*command).stderr
 
 
 def test_doctor_says_that_docker_is_missing() -> None:

@@ -61,6 +61,7 @@ def test_a_release_waits_for_every_area(tmp_path: Path) -> None:
     subprocess.run(["bash", "-c", listing], cwd=PROJECT, env=os.environ | {"GITHUB_OUTPUT": output}, check=True)
     assert json.loads(output.read_text().removeprefix("areas=")) == [*AREAS]
     assert tests["area"]["steps"][-1]["with"] == {"arguments": "e2e AREA=${{ matrix.area }}"}
+    assert tests["soak"]["steps"][-1]["with"] == {"arguments": "soak"}
     recipe = (PROJECT / "Makefile").read_text().partition("\ntest: ")[2].splitlines()[1]
     assert [each["area"] for each in tests["area"]["strategy"]["matrix"]["exclude"]] == recipe.split()[1:]
 
@@ -87,7 +88,7 @@ def test_make_targets_exist() -> None:
     targets = set(re.findall(r"^([a-z0-9]+):", (PROJECT / "Makefile").read_text(), re.MULTILINE))
     made = {step["run"].split()[1] for step in steps() if step.get("run", "").startswith("make ")}
     made |= {step["with"]["arguments"].split()[0] for step in steps() if step.get("uses", "").endswith("/make")}
-    assert made == {"down", "e2e", "lint", "packages", "preview", "test", "up"}
+    assert made == {"down", "e2e", "lint", "packages", "preview", "soak", "test", "up"}
     assert made <= targets
 
 

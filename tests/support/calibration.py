@@ -1,0 +1,49 @@
+"""Measure how slow and busy the machine is during a test: docs/testing.md, Behavior and time."""
+
+import time
+import zlib
+from collections.abc import Generator, Sequence
+from contextlib import contextmanager
+from statistics import mean
+from threading import Event, Thread
+
+from tests.support.writes import LONGEST_GAP_SECONDS
+
+# The probe calls no Consul, so a slower product cannot raise its own limit. zlib runs without Python's global lock.
+_TEXT = " ".join(map(str, range(30_000))).encode()
+_PAUSE_SECONDS = 1
+
+# What the probe takes on an idle core of a Xeon at 2.0 GHz.
+REFERENCE_SECONDS = 0.011
+
+_LARGEST_FACTOR = 3
+
+
+def _probe() -> float:
+    started = time.perf_counter()
+    zlib.compress(_TEXT)
+    return time.perf_counter() - started
+
+
+@contextmanager
+def probed() -> Generator[list[float]]:
+    """Yield a list that gets the duration of a fixed computation once a second, including its wait for a core."""
+    durations, stop = [_probe()], Event()
+
+    def repeat() -> None:
+        while not stop.wait(_PAUSE_SECONDS):
+            durations.append(_probe())
+
+    thread = Thread(target=repeat)
+    thread.start()
+    try:
+        yield durations
+    finally:
+        stop.set()
+        thread.join()
+
+
+def gap_limit(aim: float, durations: Sequence[float]) -> float:
+    """Return the aim, scaled by the machine's slowdown. No machine excuses an outage."""
+    factor = min(mean(durations) / REFERENCE_SECONDS, _LARGEST_FACTOR)
+    return max(aim, min(aim * factor, LONGEST_GAP_SECONDS))
