@@ -1,4 +1,6 @@
-"""A second stack, with gateways, becomes a peer: each finds the other's services, and the mesh fails over."""
+"""The stack gets its remaining features. A second stack becomes a peer, and the mesh fails over to it."""
+
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -10,11 +12,14 @@ from tests.support.operations import consul_cluster
 from tests.support.peers import Site
 from tests.support.stack import PROJECT_DIR, Stack
 
-# In the first stack, their pods would slow down all other tests.
-GATEWAYS = {
+# These come last, because their pods would slow down all other tests.
+REMAINING_FEATURES = {
     "apiGateways": {"door": {"listeners": [{"port": 80, "service": "cart"}]}},
     "terminatingGateway": {"cart": {}},
     "registerServices": True,
+    "externalServices": {"billing": ["billing.invalid:443"]},
+    "serviceLogins": ["web/payroll"],
+    "chartNamespace": "chart",
 }
 
 
@@ -24,15 +29,18 @@ def west(cluster, stack, tmp_path_factory):
     folder = tmp_path_factory.mktemp("west")
     west = Site(Stack(folder, "west", cluster.kubeconfig, backend=stack.backend), cluster, stack.name)
     west.stack.configure(with_mesh({"environment": "development", "namespace": "west", "storageNodes": ["node-1"]}))
-    west.update(
-        serverReplicas=1,
-        clientReplicas=1,
-        clientNamespaces=[west.apps.namespace],
-        meshNamespaces=[west.apps.namespace],
-        peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
-        intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
-        **GATEWAYS,
-    )
+    stack.configure(stack.settings | REMAINING_FEATURES)
+    with ThreadPoolExecutor() as pool:
+        completion = pool.submit(stack.up)
+        west.update(
+            serverReplicas=1,
+            clientReplicas=1,
+            clientNamespaces=[west.apps.namespace],
+            meshNamespaces=[west.apps.namespace],
+            peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
+            intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
+        )
+        completion.result()
     with running_stores(west.apps, replicas=1):
         assert "warning" not in consul_cluster(stack, "peer", stack.name, "west")
         yield west
@@ -45,8 +53,8 @@ def test_the_peer_finds_the_exported_service(west, apps):
 
 
 def test_a_call_passes_both_gateways_to_a_service_that_comes_later(west, mesh):
-    west.apps.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
-    wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.west").startswith("cart-"))
+    mesh.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
+    wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.e2e").startswith("cart-"))
 
 
 def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
