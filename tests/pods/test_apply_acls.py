@@ -84,6 +84,25 @@ def test_policies_and_tokens_follow_the_declaration(cluster):
     assert {vault, "by-hand"} & {each["Name"] for each in cluster.get("acl/policies")} == {"by-hand"}
 
 
+def test_only_what_differs_is_written(cluster):
+    policies, plain = {"own": 'key "a" { policy = "read" }', "other": ""}, token("own")
+    service = token("own") | {"Policies": [], "ServiceIdentities": [{"ServiceName": "web"}]}
+
+    def applied() -> list[dict]:
+        assert apply(cluster, policies, [plain, service]) == DONE
+        return [*cluster.get("acl/policies"), *cluster.get("acl/tokens")]
+
+    before = applied()
+    assert applied() == before
+    own = cluster.get("acl/policy/name/own")
+    put(cluster, f"policy/{own['ID']}", own | {"Rules": 'acl = "write"'})
+    put(cluster, f"token/{plain['AccessorID']}", plain | {"NodeIdentities": [{"NodeName": "a", "Datacenter": "dc1"}]})
+    put(cluster, f"token/{service['AccessorID']}", service | {"Policies": [{"Name": "global-management"}]})
+    after = applied()
+    assert [each["Hash"] for each in after] == [each["Hash"] for each in before]
+    assert len([each for each in after if each not in before]) == 3
+
+
 def test_the_management_token_that_consul_knows_creates_the_other(cluster, tmp_path):
     new = token("global-management")
     (tmp_path / "1").write_text(new["SecretID"])

@@ -11,44 +11,74 @@
 set -u
 . library.sh
 
-# `change_all KIND FILTER`: the filter gets the declared policies or tokens, and Consul's as $live. It prints the changes.
+# A function for jq: a map of a list's items by a key.
+BY='def by(key): map({(key): .}) | add // {};'
+
+# `change_all KIND LIVE FILTER`: the filter gets the declared policies or tokens, and Consul's as $live. It prints the changes.
 change_all() {
-    local live changes
-    live=$(call "acl/$1") && changes=$(pick "$live" --null-input --rawfile revoked "$ACL_DIR/policies/revoked" \
-        "def by(key): map({(key): .}) | add // {}; input as \$live | [inputs] | $2" - "$ACL_DIR/$1"/*.json) && send_each "$changes"
+    local changes
+    changes=$(pick "$2" --null-input --rawfile revoked "$ACL_DIR/policies/revoked" \
+        "$BY input as \$live | [inputs] | $3" - "$ACL_DIR/$1"/*.json) && send_each "$changes"
 }
 
+# `write_policies LIST`: Consul's list has no rules, so one curl reads the declared policies that exist.
 write_policies() {
-    change_all policies '($live | by(.Name)) as $known | .[] | "PUT acl/policy\("/" + ($known[.Name].ID | values) // "") \(.)"'
+    local ids live=''
+    ids=$(pick "$1" --null-input "$BY"'(input | by(.Name)) as $known | [$known[inputs.Name].ID | values] | join(",")' \
+        - "$ACL_DIR"/policies/*.json) || return
+    # If the read fails, all policies are written.
+    [ -z "$ids" ] || live=$(call "acl/policy/{$ids}" --fail-early 2>/dev/null)
+    change_all policies "$(pick "$1$live" --slurp flatten)" 'def content: {Rules, Datacenters};
+        ($live | by(.Name)) as $known | .[] | select(content != ($known[.Name] | content))
+        | "PUT acl/policy\("/" + ($known[.Name].ID | values) // "") \(.)"'
 }
 
 # A management token that a leader has created has a random accessor ID, and stays as it is. Tokens are deleted after all others exist.
 write_tokens() {
-    change_all tokens '($live | by(.AccessorID)) as $known | ($live | by(.SecretID)) as $secrets | by(.SecretID) as $declared
+    local live
+    live=$(call acl/tokens) && change_all tokens "$live" '
+        def content: {SecretID, Description, Policies: [.Policies[]?.Name], Roles, ServiceIdentities, NodeIdentities, TemplatedPolicies};
+        ($live | by(.AccessorID)) as $known | ($live | by(.SecretID)) as $secrets | by(.SecretID) as $declared
         | ($revoked | split("\n") | by(.)) as $revoked
         | (.[] | select(any($secrets[.SecretID].Policies[]?; .Name == "global-management") and ($known[.AccessorID] | not) | not)
+            | select(content != ($known[.AccessorID] | content))
             | "PUT acl/token\("/" + ($known[.AccessorID].AccessorID | values) // "") \(.)"),
           ($live[] | select($revoked[.AccessorID] or .Description == env.INITIAL_MANAGEMENT and ($declared[.SecretID] | not))
             | "DELETE acl/token/\(.AccessorID)")'
 }
 
+# `delete_policies LIST`
 delete_policies() {
-    change_all policies 'by(.Name) as $declared | $live[]
+    change_all policies "$1" 'by(.Name) as $declared | $live[]
         | select((.Name | startswith(env.ACCESS_POLICY_PREFIX)) and ($declared[.Name] | not)) | "DELETE acl/policy/\(.ID)"'
 }
 
-# `write_login METHOD SELECTOR TYPE NAME`: a login gets the service identity or the policy NAME. Other binding rules stay as they
-# are: somebody has added them, or they are this Job's in a stack whose rules have no description.
-write_login() {
-    local change
-    # The leader asks Kubernetes' API who a pod is.
-    send PUT "acl/auth-method/$1" "$(jq --null-input --rawfile ca "$ACL_DIR/reviewer/ca.crt" --rawfile token "$ACL_DIR/reviewer/token" '{
-        Type: "kubernetes", Description: env.LOGIN_DESCRIPTION,
-        Config: {Host: "https://kubernetes.default.svc", CACert: $ca, ServiceAccountJWT: $token}}')" || return
-    change=$(ask "acl/binding-rules?authmethod=$1" --args '$ARGS.positional as [$method, $selector, $type, $name]
-        | (if length == 0 then "" else "/" + (.[] | select(.Description == env.LOGIN_DESCRIPTION).ID) end) as $id
-        | "PUT acl/binding-rule\($id) \({Description: env.LOGIN_DESCRIPTION, AuthMethod: $method, BindType: $type, BindName: $name,
-            Selector: "serviceaccount.namespace==\($method | split("_")[0] | tojson) and \($selector)"})"' "$@") && send_each "$change"
+# Print the declared binding rules as a list, one for each auth method. A login gets a service identity or a policy.
+# An annotation of a ServiceAccount may give it any name, which Consul turns into lower case after the selector.
+declared_rules() {
+    jq --null-input --compact-output '
+        def methods: split(" ")[] | split("_");
+        def own_account: "serviceaccount.name==\(.[1] | tojson)";
+        def any_account: "serviceaccount.name matches \"^[a-z0-9-]+$\" and serviceaccount.name not matches \"^(\(env.RESERVED_NAMES))$\"";
+        def rule(accounts): {Description: env.LOGIN_DESCRIPTION, AuthMethod: join("_"), BindType: "service",
+            BindName: "${serviceaccount.name}", Selector: "serviceaccount.namespace==\(.[0] | tojson) and \(accounts)"};
+        [(env.LOGINS | methods | rule(own_account)),
+         (env.ACCESS_LOGINS | methods | rule(own_account) + {BindType: "policy", BindName: (env.ACCESS_POLICY_PREFIX + last)}),
+         (env.NAMESPACE_LOGINS | methods | rule(any_account))]'
+}
+
+# `write_methods RULES`: write the auth methods, with which the leader asks Kubernetes who a pod is, and the rules that differ.
+# Other binding rules stay as they are: somebody has added them, or they are this Job's in a stack whose rules have no description.
+write_methods() {
+    local live changes
+    live=$(call acl/binding-rules) && changes=$(pick "[$1, $live]" \
+        --rawfile ca "$ACL_DIR/reviewer/ca.crt" --rawfile token "$ACL_DIR/reviewer/token" '
+        . as [$declared, $live] | $declared[] as $rule
+        | "PUT acl/auth-method/\($rule.AuthMethod) \({Type: "kubernetes", Description: env.LOGIN_DESCRIPTION,
+            Config: {Host: "https://kubernetes.default.svc", CACert: $ca, ServiceAccountJWT: $token}})",
+          ($live | map(select(.AuthMethod == $rule.AuthMethod)) | if . == [] then "PUT acl/binding-rule \($rule)" else
+            .[] | select(.Description == env.LOGIN_DESCRIPTION and . + $rule != .) | "PUT acl/binding-rule/\(.ID) \($rule)" end)') &&
+        send_each "$changes"
 }
 
 # `reach_kubernetes METHOD`: log in with the leader's own token. Kubernetes knows its ServiceAccount, but does not let Consul read it,
@@ -61,26 +91,18 @@ reach_kubernetes() {
 
 # With an auth method, Consul deletes the tokens that pods got by it.
 write_logins() {
-    local changes account allowed method=''
-    changes=$(ask acl/auth-methods '(map(select(.Description == env.LOGIN_DESCRIPTION).Name)
-        - ([env.LOGINS, env.NAMESPACE_LOGINS, env.ACCESS_LOGINS] | map(split(" ")) | add))[] | "DELETE acl/auth-method/\(.)"') &&
-        send_each "$changes" || return
-    for method in $LOGINS; do
-        write_login "$method" "serviceaccount.name==\"${method#*_}\"" service '${serviceaccount.name}' || return
-    done
-    for method in $ACCESS_LOGINS; do
-        account=${method#*_}
-        write_login "$method" "serviceaccount.name==\"${account%_*}\"" policy "$ACCESS_POLICY_PREFIX${method##*_}" || return
-    done
-    # An annotation of the ServiceAccount may give it any name, which Consul turns into lower case after the selector.
-    allowed="serviceaccount.name matches \"^[a-z0-9-]+\$\" and serviceaccount.name not matches \"^($RESERVED_NAMES)\$\""
-    for method in $NAMESPACE_LOGINS; do
-        write_login "$method" "$allowed" service '${serviceaccount.name}' || return
-    done
-    [ -z "$method" ] || reach_kubernetes "$method"
+    local rules live changes
+    rules=$(declared_rules) && live=$(call acl/auth-methods) && changes=$(pick "[$rules, $live]" '. as [$declared, $live]
+        | ($live | map(select(.Description == env.LOGIN_DESCRIPTION).Name)) - ($declared | map(.AuthMethod))
+        | "DELETE acl/auth-method/\(.[])"') && send_each "$changes" || return
+    [ "$rules" = '[]' ] || { write_methods "$rules" && reach_kubernetes "$(pick "$rules" '.[-1].AuthMethod')"; }
 }
 
-write_all() { choose_management_token && write_policies && write_tokens && delete_policies && write_logins; }
+write_all() {
+    local policies
+    choose_management_token && policies=$(call acl/policies) &&
+        write_policies "$policies" && write_tokens && delete_policies "$policies" && write_logins
+}
 
 main() { retry "$TIMEOUT" "The ACLs are not in place" write_all; }
 
