@@ -10,6 +10,7 @@ from consul_cluster.consul.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
+from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.mesh.official_chart import shared_namespace
 from consul_cluster.mesh.running_envoys import outdated_envoys
 from consul_cluster.naming import Naming, name_problem
@@ -31,9 +32,14 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         *unusable_entries(naming, settings),
         *unusable_gateways(settings, update.confirmed.get("image", "")),
         *shared_namespace(settings),
-        *outdated_envoys(naming, settings, update),
         *unusable_cas(settings, _signed_names(naming, settings), now),
     ]:
+        raise SettingsError(problems)
+
+
+def check_live_cluster(settings: Settings, update: Update, live: LiveCluster) -> None:
+    """Raise RunError if what runs in Kubernetes would not survive this update."""
+    if problems := [*outdated_envoys(settings, update, live.old_envoys)]:
         raise SettingsError(problems)
 
 

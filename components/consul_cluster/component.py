@@ -6,15 +6,17 @@ import pulumi
 
 from consul_cluster import phases
 from consul_cluster.changes.update import read_update
-from consul_cluster.checks import check_declaration
+from consul_cluster.checks import check_declaration, check_live_cluster
 from consul_cluster.engine.order import Steps
+from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.identity import COMPONENT_TYPE
+from consul_cluster.live_cluster import read_live_cluster
 from consul_cluster.naming import Naming
 from consul_cluster.outputs import Outputs, output_values
 from consul_cluster.secret_settings import component_inputs, hide, hiding
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import given_cas
-from consul_cluster.update_warnings import warnings
+from consul_cluster.update_warnings import live_warnings, warnings
 
 
 class ConsulCluster(pulumi.ComponentResource, Outputs):
@@ -30,19 +32,25 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         """
         update, naming, now = read_update(name, settings), Naming(name, settings.namespace), datetime.now(UTC)
         check_declaration(naming, settings, update, now)
+        live = read_live_cluster(naming, settings, update, opts or pulumi.ResourceOptions())
+        check_live_cluster(settings, update, live)
         super().__init__(COMPONENT_TYPE, name, component_inputs(settings), hiding(settings, opts))
         given = given_cas(settings.ca_certificates, settings.ca_keys)
-        for warning in warnings(naming, settings, update, given, now):
+        for warning in (
+            *warnings(naming, settings, update, given, now),
+            *live_warnings(settings, live, preview=pulumi.runtime.is_dry_run()),
+        ):
             pulumi.warn(warning, self)
 
         steps = Steps(self)
-        credentials = phases.guard(name, settings, update, given, steps)
-        base = phases.lay_foundation(name, settings, update, credentials, steps)
-        checked = phases.check_servers(base, steps)
-        prepared = phases.prepare(base, checked, steps)
-        agents = phases.run_agents(base, checked, prepared, steps)
-        healthy = phases.check_health(base, checked, prepared, agents, steps)
-        parts = phases.open_up(base, agents, healthy, steps)
+        with without_source_positions():
+            credentials = phases.guard(name, settings, update, given, steps)
+            base = phases.lay_foundation(name, settings, update, credentials, steps)
+            checked = phases.check_servers(base, steps)
+            prepared = phases.prepare(base, checked, steps)
+            agents = phases.run_agents(base, checked, prepared, steps)
+            healthy = phases.check_health(base, checked, prepared, agents, steps)
+            parts = phases.open_up(base, agents, healthy, steps)
 
         Outputs.__init__(self, **hide(settings, output_values(parts)))
         self.register_outputs(self.outputs())

@@ -148,7 +148,7 @@ def lay_foundation(name: str, settings: Settings, update: Update, credentials: C
 def check_servers(base: Foundation, steps: Steps) -> Checked:
     """Run the pre-flight check."""
     cluster = base.cluster
-    guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas])
+    guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas], base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(job)

@@ -3,12 +3,13 @@
 from collections.abc import Iterator, Mapping
 from datetime import datetime, timedelta
 
+from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
-from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.consul_versions import dotted, oldest_envoy, unmaintained_warning
 from consul_cluster.identity import PROJECT
+from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.mesh.intention_warnings import unknown_service_warnings
-from consul_cluster.mesh.secret_warnings import missing_secret_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
@@ -33,8 +34,6 @@ def warnings(
             f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
             f"an alert about their age would fire. Set {hours + 1} or more"
         )
-    yield from unknown_service_warnings(settings)
-    yield from missing_secret_warnings(settings)
     if update.left_mesh:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there. "
@@ -45,3 +44,18 @@ def warnings(
     if update.starts_over:
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(naming, settings)
+
+
+def live_warnings(settings: Settings, live: LiveCluster, *, preview: bool) -> Iterator[str]:
+    """Yield the warnings that follow from Kubernetes' answers."""
+    if preview:
+        yield from unknown_service_warnings(settings, live.annotated_services)
+    # A missing Secret is not refused: it may come with the same update.
+    for secret in () if isinstance(live.missing_secrets, KubectlError) else live.missing_secrets:
+        yield (
+            f"{PROJECT}: a gateway needs the Secret {secret} in the namespace {settings.namespace}, and the update "
+            "waits for it for at most 10 minutes. Create it, or correct tlsSecret or caSecret"
+        )
+    if isinstance(live.old_envoys, KubectlError):
+        needed = dotted(oldest_envoy(settings.image))
+        yield f"Cannot check that all pods in the mesh have Envoy {needed} or later: {live.old_envoys}"

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
-from consul_cluster.catalog.sidecar import container_name
+from consul_cluster.catalog.pod_layout import container_name
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application, instances
 from tests.support.consul import Consul, client_names, wait_for

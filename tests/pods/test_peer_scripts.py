@@ -17,9 +17,9 @@ from consul_cluster.consul.prepared_queries import queries_file
 from consul_cluster.identity import PEER_WATCH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
-from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.kubernetes.scripts import read_program, shell
 from consul_cluster.naming import Naming
+from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.graph import development

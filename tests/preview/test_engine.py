@@ -1,11 +1,13 @@
 """What consul_cluster.engine and the guard's hooks assume of Pulumi, in small programs on the real engine."""
 
 import json
+import signal
 from pathlib import Path
 
 import pytest
 
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.consul import wait_for
+from tests.support.stack import PROJECT_DIR, STACK_FRAME, Stack
 
 START = f"""
 import asyncio, json, sys
@@ -15,6 +17,8 @@ sys.path.insert(0, "{PROJECT_DIR / "components"}")
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.engine.stack import *
 from consul_cluster.engine.output_values import *
+from consul_cluster.engine.provider_config import provider_config
+from consul_cluster.engine.source_positions import without_source_positions
 
 def say(*values):
     with open(FILE, "a") as file:
@@ -37,11 +41,17 @@ def stack(tmp_path: Path) -> Stack:
     return stack
 
 
-def run(stack: Stack, program: str, *command: str, fails: bool = False) -> list[list]:
-    """Run a program, by default in an update, and return what it says."""
+def write_program(stack: Stack, program: str) -> Path:
+    """Return the file that gets what the program says."""
     said = stack.folder / "said"
     said.write_text("")
     (stack.project / "__main__.py").write_text(f"FILE = '{said}'\n{START}\n{program}")
+    return said
+
+
+def run(stack: Stack, program: str, *command: str, fails: bool = False) -> list[list]:
+    """Run a program, by default in an update, and return what it says."""
+    said = write_program(stack, program)
     result = stack.pulumi(*command or ("up", "--yes", "--skip-preview"), check=False)
     assert (result.returncode != 0) is fails, result.stdout + result.stderr
     return [json.loads(line) for line in said.read_text().splitlines()]
@@ -98,3 +108,41 @@ component = pulumi.ComponentResource("a:b:C", "c")
 say(bool(Steps(component).beside(component).depends_on))
 """
     assert run(stack, program, "preview", f"--parallel={parallel}") == [[depends]]
+
+
+def test_a_program_reads_the_cluster_of_each_kind_of_provider(stack: Stack) -> None:
+    stack.pulumi("config", "set", "kubernetes:context", "default")
+    program = """
+from pulumi_kubernetes import Provider
+own = Provider("own", context="own", kubeconfig=pulumi.Output.secret("/nonexistent/own"))
+later = Provider("later", kubeconfig=RandomPassword("new", length=8).result.apply(lambda _: "/nonexistent/later"))
+parent = pulumi.ComponentResource("a:b:C", "c", opts=pulumi.ResourceOptions(providers=[own]))
+of_plugin = pulumi.resource.DependencyProviderResource(f"{result_of(value_of(own.urn))}::id")
+for opts in ({}, {"provider": own}, {"parent": parent}, {"providers": {"kubernetes": of_plugin}}, {"provider": later}):
+    say(result_of(provider_config(pulumi.ResourceOptions(**opts))))
+"""
+    known = [[{"context": "default"}], *3 * [[{"context": "own", "kubeconfig": "/nonexistent/own"}]]]
+    assert run(stack, program, "preview") == [*known, [None]]
+    assert run(stack, program) == [*known, [{"kubeconfig": "/nonexistent/later"}]]
+
+
+def test_an_error_and_an_interruption_end_without_stack_frames(stack: Stack) -> None:
+    program = """
+async def refuse(args):
+    if not pulumi.runtime.is_dry_run():
+        say("waiting")
+        await asyncio.sleep(2)
+    raise Exception("the reason")
+with without_source_positions():
+    guard = pulumi.Stash("a", input=1, opts=hooked("guard", refuse, "before_create"))
+    pulumi.Stash("later", input=guard.output)
+"""
+    said = write_program(stack, program)
+    refusal = stack.preview(check=False)
+    with stack.updating() as update:
+        wait_for("the hook", said.read_text)
+        update.send_signal(signal.SIGINT)
+        update.wait(60)
+    for message, printed in (("the reason", refusal), ("^C received", stack.update_log.read_text())):
+        assert message in printed
+        assert not STACK_FRAME.search(printed), printed

@@ -26,10 +26,11 @@ OWN = {"components", *MAY_IMPORT["tools"], *MAY_IMPORT["plugin"], *MAY_IMPORT["p
 
 # The parts of the package. Each imports only parts above it.
 PARTS = [
-    *("identity", "quorum", "image_references", "consul_versions", "settings", "naming"),
+    *("identity", "polling", "quorum", "image_references", "consul_versions", "settings", "naming"),
     *("engine", "changes", "cluster", "kubernetes", "trust", "storage"),
     *("consul", "network", "agents", "jobs", "monitoring", "catalog", "mesh", "dns"),
-    *("outputs", "secret_settings", "checks", "update_warnings", "phases", "component", "operations"),
+    *("outputs", "secret_settings", "live_cluster", "checks", "update_warnings"),
+    *("phases", "component", "operations"),
 ]
 
 # Parts that need nothing of Pulumi but to recognize an output, and the error that it shows without a traceback.
@@ -113,6 +114,24 @@ def test_only_the_engine_uses_the_internals_of_pulumi() -> None:
     internals = re.compile(r"pulumi\.runtime\b(?!\.is_dry_run)|pulumi\.UNKNOWN|\.future\(|PULUMI_OPTION")
     files = [PROJECT_DIR / "__main__.py", *sources(PACKAGE), *sources(PROJECT_DIR / "plugin")]
     assert {path.parent for path in files if internals.search(path.read_text())} == {PACKAGE / "engine"}
+
+
+@pytest.mark.parametrize(
+    ("pattern", "files"),
+    [
+        (r"\bsubprocess\b", {"provider_kubectl.py", "terminal.py"}),
+        (r"\bDeployment\(", {"deployments.py"}),
+        (r"monotonic\(\) [<>]", {"polling.py"}),
+    ],
+    ids=["other programs", "Deployments", "waits"],
+)
+def test_the_package_uses_its_helpers(pattern: str, files: set[str]) -> None:
+    assert {path.name for path in sources(PACKAGE) if re.search(pattern, path.read_text())} == files
+
+
+def test_the_command_starts_without_the_sdks_of_providers() -> None:
+    script = "import sys, consul_cluster.operations.cli; print([m for m in sys.modules if m.startswith('pulumi_')])"
+    assert subprocess.check_output([sys.executable, "-c", script], text=True) == "[]\n"
 
 
 def test_tests_do_not_import_other_tests() -> None:

@@ -3,11 +3,9 @@
 import asyncio
 import copy
 import json
-import traceback
 from collections.abc import Mapping
-from functools import cache, partial
+from functools import cache
 from typing import Any
-from unittest.mock import patch
 
 import pulumi
 from pulumi.runtime.proto.callback_pb2 import Callback
@@ -163,9 +161,7 @@ def _declared(settings: str, state: str, name: str) -> Recorder:
         return pulumi.Output.all(**cluster.outputs()).apply(recorder.outputs.update)
 
     try:
-        # Pulumi records a stack trace for each resource, and those below pytest are long.
-        with patch("traceback.extract_stack", partial(traceback.extract_stack, limit=1)):
-            program()
+        program()
     finally:
         # A refused declaration leaves outputs behind.
         for task in asyncio.all_tasks(loop):

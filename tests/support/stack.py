@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -23,6 +24,9 @@ PROJECT_DIR = Path(__file__).parents[2]
 WITHOUT_CLUSTER = [
     f"--target={target}" for target in ("**ConsulCluster::**", "**Stash::consul", "**tls:index**", "**random:index**")
 ]
+
+# A frame as Python prints it, or the engine.
+STACK_FRAME = re.compile(r'\.py(", line |:)\d+')
 
 
 @dataclass
@@ -151,6 +155,7 @@ class Stack:
         result = self.pulumi("up", "--yes", "--skip-preview", check=False)
         printed = " ".join((result.stdout + result.stderr).split())
         assert result.returncode != 0, printed
+        assert not STACK_FRAME.search(printed), printed
         return printed
 
     @contextmanager

@@ -9,7 +9,7 @@ import typer
 from rich.console import Console
 
 from tools import toolchain
-from tools.bench import bring_up, capacity, make_up, previews, scores, sidecars, synced_services
+from tools.bench import bring_up, capacity, everyday, make_up, previews, scores, sidecars, synced_services
 from tools.bench.figures import Figure, table
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -21,6 +21,7 @@ class Part(StrEnum):
     MAKE = "make"
     PREVIEWS = "previews"
     UP = "up"
+    EVERYDAY = "everyday"
     MESH = "mesh"
     SERVICES = "services"
     PODS = "pods"
@@ -30,6 +31,7 @@ class Part(StrEnum):
 _ON_A_CLUSTER = {
     Part.PREVIEWS: previews.measure,
     Part.UP: bring_up.measure,
+    Part.EVERYDAY: everyday.measure,
     Part.MESH: sidecars.measure,
     Part.SERVICES: synced_services.measure,
     Part.PODS: capacity.real_pods,

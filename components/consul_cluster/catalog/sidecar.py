@@ -1,6 +1,5 @@
 """The sidecar that registers a pod with Consul. How it works: README.md beside this file."""
 
-import hashlib
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -15,6 +14,7 @@ from pulumi_kubernetes.core.v1 import (
 
 from consul_cluster.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
 from consul_cluster.catalog.cel import PREFIX
+from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, requirements, variables
@@ -29,7 +29,6 @@ SCRIPTS = Path(__file__).with_name("scripts")
 DRAIN_SECONDS = 5
 """How long an application goes on after its pod is deleted: for the sidecar, and for callers who have just found it."""
 
-RUN_DIR = "/consul/run"
 _IDENTITY_DIR = "/consul/identity"
 
 _FIELDS = {
@@ -127,10 +126,3 @@ def sidecar_command(role: str, *for_envoy: str) -> list[str]:
 def jq_program(*names: str) -> str:
     """Return the files of SCRIPTS with these names as one program."""
     return "".join(without_comments((SCRIPTS / name).read_text()) for name in names)
-
-
-def container_name(naming: Naming) -> str:
-    """Return a short name that differs between clusters, because a pod may register with several."""
-    if naming == Naming(AGENT, AGENT):
-        return "consul-register"
-    return f"consul-register-{hashlib.sha256(naming.host(naming.name).encode()).hexdigest()[:6]}"

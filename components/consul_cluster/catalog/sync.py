@@ -3,7 +3,6 @@
 import json
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import Deployment
 
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
@@ -14,7 +13,7 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.identity import SYNC
 from consul_cluster.jobs.script_job import Script, script_pod
-from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR
 from consul_cluster.kubernetes.scripts import shell
@@ -24,9 +23,6 @@ from consul_cluster.settings import Settings
 from consul_cluster.settings.catalog_settings import host_and_port
 
 _WORK = TEMPORARY_MOUNT["mount_path"]
-
-PROBLEMS_FILE = f"{_WORK}/problems"
-"""The pod's file with a line `NAMESPACE/SERVICE: PROBLEM` for each Service that cannot be registered."""
 
 # For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
 _ROUND_SECONDS = 30
@@ -78,16 +74,13 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
         calls_kubernetes=settings.register_services,
         ready_file=f"{_WORK}/synced",
     )
-    annotations = waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER | WAIT_FOR_ROLLOUT
-    Deployment(
+    create_deployment(
         name,
-        metadata={**cluster.metadata(name), "annotations": annotations},
-        spec={
-            "replicas": 1,
-            # Two pods with different settings would undo each other's changes.
-            "strategy": {"type": "Recreate"},
-            "selector": {"match_labels": naming.workload_labels(name)},
-            "template": script_pod(name, cluster, files, script, "Always"),
-        },
-        opts=opts,
+        cluster.metadata(name),
+        script_pod(name, cluster, files, script, "Always"),
+        opts,
+        selector=naming.workload_labels(name),
+        annotations=waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER,
+        # Two pods with different settings would undo each other's changes.
+        recreate=True,
     )

@@ -106,10 +106,11 @@ class ServersGuard:
     During an allowed update, it deletes the pods that would block the rolling update.
     """
 
-    def __init__(self, name: str, volumes: Sequence[PersistentVolume]) -> None:
+    def __init__(self, name: str, volumes: Sequence[PersistentVolume], opts: pulumi.ResourceOptions) -> None:
         """Prepare the hooks; `name` is the component's name, and `volumes` are those of its servers."""
         self._checked = False
         self._volumes = volumes
+        self._opts = opts
         # The event loop keeps only weak references to tasks.
         self._tasks: list[asyncio.Task[None]] = []
         on_dry_run = pulumi.ResourceHookOptions(on_dry_run=True)
@@ -162,7 +163,7 @@ class ServersGuard:
             metadata = await hook_value(args.old_outputs, "metadata")
             generation = metadata["generation"] + (before["template"] != after["template"])
             # The update starts when the hook has returned.
-            self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation)))
+            self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts)))
 
 
 def _hooked(opts: pulumi.ResourceOptions, hooks: pulumi.ResourceHookBinding) -> pulumi.ResourceOptions:

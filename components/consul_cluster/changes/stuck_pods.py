@@ -2,13 +2,13 @@
 
 import asyncio
 import json
-import time
 from collections.abc import Iterable, Mapping
 from typing import Any
 
 import pulumi
 
-from consul_cluster.changes.current_context import check_uid, kubectl
+from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
+from consul_cluster.polling import poll
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
@@ -38,14 +38,14 @@ def _has_started(pod: Mapping[str, Any]) -> bool:
     return {each.get("started") for each in pod["status"].get("containerStatuses", ())} == {True}
 
 
-async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> None:
+async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int, opts: pulumi.ResourceOptions) -> None:
     """Delete the stuck pods of the StatefulSet with this metadata, once Kubernetes has noticed its `generation`.
 
     A failure is only a warning, because most versions of Kubernetes go on by themselves.
     """
     try:
-        deleted = await asyncio.to_thread(_delete, metadata, generation)
-    except (OSError, json.JSONDecodeError) as error:
+        deleted = await asyncio.to_thread(_delete, await kubectl_of(opts), metadata, generation)
+    except KubectlError as error:
         pulumi.warn(
             f"Cannot delete pods that may block the rolling update of {metadata['name']}: {error}\n"
             "If the update replaces no pod, delete the pod that crashes or cannot start: "
@@ -56,27 +56,22 @@ async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int) -> Non
         pulumi.info(f"Deleted outdated pods that had not started: {', '.join(deleted)}")
 
 
-def _delete(metadata: Mapping[str, Any], generation: int) -> list[str]:
+def _delete(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int) -> list[str]:
     """Delete the stuck pods, and return their names."""
-    namespace, stateful_set = metadata["namespace"], _updated(metadata, generation)
-    stuck = stuck_pods(stateful_set, json.loads(_kubectl(namespace, "get", "pods", "--output=json"))["items"])
+    namespace, stateful_set = metadata["namespace"], _updated(kubectl, metadata, generation)
+    stuck = stuck_pods(stateful_set, kubectl.get(namespace, "pods", seconds=_WAIT_SECONDS)["items"])
     if stuck:
         pods = json.dumps({"apiVersion": "v1", "kind": "List", "items": stuck})
-        _kubectl(namespace, "delete", "--filename=-", "--wait=false", "--ignore-not-found", stdin=pods)
+        delete = ("--namespace", namespace, "delete", "--filename=-", "--wait=false", "--ignore-not-found")
+        kubectl.run(*delete, stdin=pods, seconds=_WAIT_SECONDS)
     return [pod["metadata"]["name"] for pod in stuck]
 
 
-def _updated(metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
+def _updated(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:
     """Wait for the generation, and return the StatefulSet. A pod deleted earlier would get the old template again."""
-    deadline = time.monotonic() + _WAIT_SECONDS
-    while time.monotonic() < deadline:
-        live = json.loads(_kubectl(metadata["namespace"], "get", "statefulset", metadata["name"], "--output=json"))
+    for _ in poll(_WAIT_SECONDS):
+        live = kubectl.get(metadata["namespace"], "statefulset", metadata["name"], seconds=_WAIT_SECONDS)
         check_uid(live, metadata["uid"])
         if live["status"].get("observedGeneration", 0) >= generation:
             return live
-        time.sleep(1)
-    raise TimeoutError(f"Kubernetes has not noticed the new pod template within {_WAIT_SECONDS} s")
-
-
-def _kubectl(namespace: str, *arguments: str, stdin: str = "") -> str:
-    return kubectl("--namespace", namespace, *arguments, seconds=_WAIT_SECONDS, stdin=stdin)
+    raise KubectlError(f"Kubernetes has not noticed the new pod template within {_WAIT_SECONDS} s")

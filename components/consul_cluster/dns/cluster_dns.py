@@ -14,7 +14,7 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy
 from consul_cluster.cluster import Cluster
 from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
-from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR, pod_spec
@@ -81,16 +81,13 @@ def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.Res
     replaced = pulumi.ResourceOptions(
         replace_on_changes=["spec.template.spec.containers[0].env[0]"], delete_before_replace=True
     )
-    annotations = waivers(cluster.settings) | TOKEN_WAIVER | PROBE_WAIVER | WAIT_FOR_ROLLOUT
-    return Deployment(
+    return create_deployment(
         own,
-        metadata={**_metadata(cluster), "annotations": annotations},
-        spec={
-            "replicas": 1,
-            "selector": {"match_labels": labels},
-            "template": _template(cluster, block, labels, "keep", "Always"),
-        },
-        opts=pulumi.ResourceOptions.merge(opts, replaced),
+        _metadata(cluster),
+        _template(cluster, block, labels, "keep", "Always"),
+        pulumi.ResourceOptions.merge(opts, replaced),
+        selector=labels,
+        annotations=waivers(cluster.settings) | TOKEN_WAIVER | PROBE_WAIVER,
     )
 
 

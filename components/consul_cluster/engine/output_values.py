@@ -1,9 +1,10 @@
 """Read outputs outside of `apply`, as hooks must, and handle the values that a preview does not know."""
 
-from collections.abc import Mapping
+from collections.abc import Awaitable, Mapping
 from typing import Any, TypeVar
 
 import pulumi
+from pulumi.runtime.sync_await import _sync_await  # pyright: ignore[reportPrivateUsage]
 
 T = TypeVar("T")
 
@@ -14,6 +15,11 @@ UNKNOWN: Any = pulumi.UNKNOWN
 async def value_of(output: pulumi.Output[T]) -> T | None:
     """Wait for an output. Return None if a preview does not know all of it."""
     return await output.future()
+
+
+def result_of(awaitable: Awaitable[T]) -> T:
+    """Wait in a constructor, which cannot `await`. Pulumi's event loop keeps running."""
+    return _sync_await(awaitable)
 
 
 async def hook_value(values: Mapping[str, Any] | None, key: str) -> dict[str, Any]:

@@ -1,7 +1,6 @@
 """The pod that looks for silent peers: docs/peering.md, A silent peer."""
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import Deployment
 
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
@@ -12,12 +11,10 @@ from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.identity import PEER_WATCH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, script_pod
-from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
 from consul_cluster.kubernetes.scripts import shell
-
-HEARTBEAT_SECONDS = 35
-"""For how long a heartbeat shows that a peer is connected. A peer sends one every 15 s."""
+from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 
 
 def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
@@ -40,13 +37,11 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
         mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
     )
     name = naming.peer_watch
-    Deployment(
+    create_deployment(
         name,
-        metadata={**cluster.metadata(name), "annotations": waivers(settings) | PROBE_WAIVER | WAIT_FOR_ROLLOUT},
-        spec={
-            "replicas": 1,
-            "selector": {"match_labels": naming.workload_labels(name)},
-            "template": script_pod(name, cluster, files, script, "Always"),
-        },
-        opts=opts,
+        cluster.metadata(name),
+        script_pod(name, cluster, files, script, "Always"),
+        opts,
+        selector=naming.workload_labels(name),
+        annotations=waivers(settings) | PROBE_WAIVER,
     )

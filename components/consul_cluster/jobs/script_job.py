@@ -83,7 +83,7 @@ def awaited_job(
         custom_timeouts=pulumi.CustomTimeouts(create=f"{minutes + 1}m"),
         # Kubernetes allows no other way to change it, and Pulumi does not know this.
         replace_on_changes=["spec.podFailurePolicy"],
-        hooks=PendingPod(name).hooks,
+        hooks=PendingPod(name, opts).hooks,
     )
     return Job(
         name,

@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
-from consul_cluster.catalog.annotation_rules import MESH
+from consul_cluster.catalog.pod_layout import LABELS
 from consul_cluster.catalog.sidecar import (
     DRAIN_SECONDS,
     Sidecar,
@@ -25,9 +25,6 @@ from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
-
-LABELS = {MESH: "true"}
-"""The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
 
 STATUS_PORT_NAME = "envoy-status"
 

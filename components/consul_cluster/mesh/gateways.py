@@ -3,22 +3,22 @@
 from typing import Any
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import PodAffinityTermArgsDict, PodSpecArgsDict, VolumeArgsDict
 from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.sidecar import RUN_DIR, sleep_before_stop
+from consul_cluster.catalog.pod_layout import LABELS, RUN_DIR
+from consul_cluster.catalog.sidecar import sleep_before_stop
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
-from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, variables
-from consul_cluster.mesh.envoy import LABELS, cluster_mesh_sidecar, envoy_command
+from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
@@ -65,15 +65,14 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
         spec: Any = {**_pod(gateway, cluster, acl), "affinity": {"pod_anti_affinity": spread}}
         # Peers must not learn of an address that no load balancer has.
         after = pulumi.ResourceOptions(depends_on=[services[gateway]] if gateway in services else [])
-        Deployment(
+        create_deployment(
             name,
-            metadata={**cluster.metadata(name), "annotations": gateway_waivers(settings) | WAIT_FOR_ROLLOUT},
-            spec={
-                "replicas": _REPLICAS,
-                "selector": {"match_labels": labels},
-                "template": {"metadata": pods, "spec": spec},
-            },
-            opts=pulumi.ResourceOptions.merge(opts, after),
+            cluster.metadata(name),
+            {"metadata": pods, "spec": spec},
+            pulumi.ResourceOptions.merge(opts, after),
+            selector=labels,
+            annotations=gateway_waivers(settings),
+            replicas=_REPLICAS,
         )
         budget: Any = {"max_unavailable": 1, "selector": {"match_labels": labels}}
         PodDisruptionBudget(name, metadata=cluster.metadata(name), spec=budget, opts=opts)

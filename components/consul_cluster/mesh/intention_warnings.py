@@ -1,48 +1,36 @@
-"""Warn in a preview of services in intentions that no setting and no annotation knows: probably typing errors.
+"""Warn in a preview of services in intentions that no setting and no annotation knows: probably typing errors. Pure.
 
 They are not refused: an intention may come before its application, and tokens of others can register any service.
 """
 
-import json
-import time
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from difflib import get_close_matches
 from typing import Any
 
-import pulumi
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.catalog.annotation_rules import MESH, PORT
-from consul_cluster.changes.current_context import check_context, kubectl
+from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import SERVICE_KINDS
 
 _ANNOTATIONS = {PORT, MESH}
-_WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
-
-# For all calls of kubectl together.
-_WAIT_SECONDS = 5
 
 # More would hide the rest of the preview.
 _MOST_WARNINGS = 10
 
 
-def unknown_service_warnings(settings: Settings) -> list[str]:
-    """Return the warnings; none outside of a preview. Ask Kubernetes only if the settings do not know a service."""
-    if not pulumi.runtime.is_dry_run() or not (wanted := {*unknown_mentions(settings, ())}):
-        return []
-    try:
-        # Pods in other namespaces can log in only for a name that a setting lists.
-        annotated = _ask_kubernetes(settings.login_namespaces, wanted)
-    except (OSError, json.JSONDecodeError) as error:
-        return [unchecked_warning(settings, str(error))]
+def unknown_service_warnings(settings: Settings, annotated: Collection[str] | KubectlError) -> list[str]:
+    """Return the warnings. `annotated` are the services that Kubernetes knows, or why it did not answer."""
+    if isinstance(annotated, KubectlError):
+        return [unchecked_warning(settings, str(annotated))]
     return [*service_warnings(settings, annotated)]
 
 
 def unknown_mentions(settings: Settings, annotated: Collection[str]) -> dict[str, Mention]:
-    """Return the first mention of each service that is not known. Leave out settings that are secrets. Pure."""
+    """Return the first mention of each service that is not known. Leave out settings that are secrets."""
     known, secrets = _known(settings, annotated), settings.secrets
     # A token for all services says nothing about a name.
     prefixes = tuple(
@@ -59,7 +47,7 @@ def unknown_mentions(settings: Settings, annotated: Collection[str]) -> dict[str
 
 
 def service_warnings(settings: Settings, annotated: Collection[str]) -> Iterator[str]:
-    """Yield a warning for each service that neither the settings nor the annotations know. Pure."""
+    """Yield a warning for each service that neither the settings nor the annotations know."""
     unknown = [*unknown_mentions(settings, annotated).values()]
     where, remedy = "no setting", "add it to serviceLogins or serviceTokens"
     if settings.login_namespaces:
@@ -73,7 +61,7 @@ def service_warnings(settings: Settings, annotated: Collection[str]) -> Iterator
 
 
 def unchecked_warning(settings: Settings, reason: str) -> str:
-    """Return one warning for all services that only an annotation could know. Pure."""
+    """Return one warning for all services that only an annotation could know."""
     unknown = [*unknown_mentions(settings, ())]
     names = [
         f"{service} (did you mean {likely}?)" if (likely := _likely(service, settings, ())) else service
@@ -87,7 +75,7 @@ def unchecked_warning(settings: Settings, reason: str) -> str:
 
 
 def annotated_services(objects: Iterable[Mapping[str, Any]]) -> set[str]:
-    """Return the services of the pods and workloads that have an annotation. Pure."""
+    """Return the services of the pods and workloads that have an annotation."""
     jobs = (each["spec"].get("jobTemplate", each) for each in objects)
     pods = (each["spec"].get("template", each) for each in jobs)
     return {
@@ -107,19 +95,3 @@ def _likely(service: str, settings: Settings, annotated: Collection[str]) -> str
     hidden = {"serviceTokens", "serviceLogins", "configEntries"} & {*settings.secrets}
     # Two of three letters: `wbe` is near `web`.
     return "".join(get_close_matches(service, annotated if hidden else _known(settings, annotated), n=1, cutoff=0.6))
-
-
-def _ask_kubernetes(namespaces: Collection[str], wanted: set[str]) -> set[str]:
-    """Return annotated services in kubectl's current context, until all `wanted` are found. Raises OSError."""
-    if not namespaces:
-        return set()
-    deadline = time.monotonic() + _WAIT_SECONDS
-    check_context(_WAIT_SECONDS)
-    found: set[str] = set()
-    for namespace in namespaces:
-        seconds = max(0, deadline - time.monotonic())
-        listed = kubectl("get", _WORKLOADS, "--namespace", namespace, "--output=json", seconds=seconds)
-        found |= annotated_services(json.loads(listed)["items"])
-        if wanted <= found:
-            break
-    return found

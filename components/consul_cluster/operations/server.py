@@ -2,7 +2,8 @@
 
 import json
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from contextlib import suppress
+from dataclasses import dataclass, field, replace
 from typing import IO, Any, Self
 
 from consul_cluster.consul.agent_config import (
@@ -39,6 +40,9 @@ CA_CERTIFICATES = f"cat {TLS_DIR}/{CA_CERTIFICATE}"
 
 _CALL = 'api --show-error --fail-with-body --max-time 60 --request "$1" ${3:+--data "$3"} "$2"'
 
+# Prints a line for each URL: its answer, or nothing if Consul refuses the call.
+_GET_ALL = 'api --fail --max-time 5 --write-out "\\n" "$@" || true'
+
 # The body is the standard input. The answer goes to the standard error only if Consul refuses the call.
 _POST_INPUT = """
 answer=$(api --show-error --max-time 60 --write-out '%{http_code}' --data-binary @/dev/fd/3 "$1" 3<&0)
@@ -68,6 +72,7 @@ class Server:
     pod: str = ""
     timeout_seconds: int = TIMEOUT_SECONDS
     context: str | None = None
+    prefetched: Mapping[str, Any] = field(default_factory=dict[str, Any], repr=False, compare=False)
 
     def run(self, script: str, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
         """Run a shell script in the pod, with `arguments` as $1, …; return its output or write it to `stdout`."""
@@ -79,8 +84,20 @@ class Server:
 
     def call(self, path: str, method: str = "GET", body: object = None) -> Any:
         """Call Consul's API and return its answer, https://developer.hashicorp.com/consul/api-docs."""
+        if method == "GET" and path in self.prefetched:
+            return self.prefetched[path]
         answer = self.run(_CALL, method, self.url(path), *([] if body is None else [json.dumps(body)]))
         return json.loads(answer) if answer else None
+
+    def prefetch(self, *paths: str) -> Self:
+        """Return a server whose `call` already has the answers to these paths, from a single `kubectl exec`.
+
+        If a path gets no answer, `call` asks again, and reports the error.
+        """
+        with suppress(OperationError, ValueError):
+            answers = zip(paths, self.run(_GET_ALL, *map(self.url, paths)).splitlines(), strict=True)
+            return replace(self, prefetched={path: json.loads(answer) for path, answer in answers if answer})
+        return self
 
     def post_secret(self, path: str, body: object) -> Any:
         """Like `call` with POST, for a body or an answer that no argument and no message may show."""

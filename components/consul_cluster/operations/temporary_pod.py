@@ -1,6 +1,5 @@
 """A pod in which a command runs its scripts, and which is deleted when the command ends."""
 
-import time
 from collections.abc import Generator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
@@ -9,6 +8,7 @@ from typing import Any
 from consul_cluster.identity import AGENT
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.polling import poll
 
 # How long the pod may take to start, and how long it then stays if the command is killed.
 _START_SECONDS = 300
@@ -64,20 +64,20 @@ def waiting_job(name: str, template: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _wait_until_started(server: Server) -> None:
-    deadline = time.monotonic() + _START_SECONDS
-    while server.kubectl("get", server.pod, "--output=jsonpath={.status.ready}") != "1":
+    reason = message = ""
+    for _ in poll(_START_SECONDS):
+        if server.kubectl("get", server.pod, "--output=jsonpath={.status.ready}") == "1":
+            return
         reason, message = newest_warning(
             server.pod.rpartition("/")[2], server.objects("events", "--field-selector=type=Warning")
         )
         # Kubernetes would try again with longer and longer pauses.
         if reason == "FailedCreate":
             raise OperationError(f"Kubernetes refuses a pod that this command needs; nothing was changed. {message}")
-        if time.monotonic() > deadline:
-            raise OperationError(
-                f"A pod that this command needs has not started after {_START_SECONDS} s; nothing was changed. "
-                f"{reason}: {message}"
-            )
-        time.sleep(1)
+    raise OperationError(
+        f"A pod that this command needs has not started after {_START_SECONDS} s; nothing was changed. "
+        f"{reason}: {message}"
+    )
 
 
 def newest_warning(job: str, events: Sequence[Mapping[str, Any]]) -> tuple[str, str]:

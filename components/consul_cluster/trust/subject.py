@@ -1,10 +1,12 @@
 """The subject of the agents' certificates, which says which CAs an agent trusts. Pure."""
 
 import re
-
-from pulumi_tls import CertRequestSubjectArgsDict
+from typing import TYPE_CHECKING
 
 from consul_cluster.settings import Settings
+
+if TYPE_CHECKING:
+    from pulumi_tls import CertRequestSubjectArgsDict
 
 # RFC 5280, appendix A.1: ub-common-name.
 _COMMON_NAME_MAX_CHARACTERS = 64
@@ -38,7 +40,7 @@ def common_name(dns_name: str) -> str | None:
     return dns_name if len(dns_name) <= _COMMON_NAME_MAX_CHARACTERS else None
 
 
-def subject(dns_name: str, settings: Settings, signer: int | None = None) -> CertRequestSubjectArgsDict:
+def subject(dns_name: str, settings: Settings, signer: int | None = None) -> "CertRequestSubjectArgsDict":
     """Return the subject of a certificate whose first DNS name is `dns_name`.
 
     If `ca_keys` and `certificate_keys` are both `(1,)`, there is no unit, as in versions without these settings.

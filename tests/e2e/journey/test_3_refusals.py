@@ -2,6 +2,8 @@
 
 import pytest
 
+from tests.support.stack import STACK_FRAME
+
 
 @pytest.mark.parametrize(
     ("change", "refusal"),
@@ -16,3 +18,4 @@ def test_the_preview_refuses(stack, change, refusal):
         preview = stack.pulumi("preview", "--refresh=false", check=False)
     assert preview.returncode != 0
     assert refusal in " ".join(preview.stdout.split())
+    assert not STACK_FRAME.search(preview.stdout + preview.stderr)

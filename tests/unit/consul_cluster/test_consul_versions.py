@@ -1,16 +1,20 @@
 """What depends on the version of Consul: warnings, closed routes, limits, and the Envoys that it accepts."""
 
+import asyncio
 from typing import Any
 
+import pulumi
 import pytest
 
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import agent_configs, refused_configs
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.consul_versions import unmaintained_warning
+from consul_cluster.live_cluster import read_live_cluster
 from consul_cluster.mesh.running_envoys import outdated_envoys, pods_with_old_envoy
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.update_warnings import live_warnings
 from tests.support.graph import development
 
 NAMING = Naming("consul", "consul")
@@ -123,11 +127,15 @@ def test_only_envoys_of_the_mesh_that_may_still_run_count() -> None:
 
 
 def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(monkeypatch: pytest.MonkeyPatch) -> None:
-    warnings: list[str] = []
-    monkeypatch.setattr("pulumi.warn", warnings.append)
     monkeypatch.setenv("PATH", "")
     settings = development(**MESH, image=consul("2.1.0"), envoy_image=envoy("v1.35.9"))
-    assert [*outdated_envoys(NAMING, settings, Update(confirmed={"image": consul("2.1.0")}))] == warnings == []
-    (problem,) = outdated_envoys(NAMING, settings, Update(confirmed={"image": consul("1.22.7")}))
+
+    async def upgrade_from(tag: str) -> tuple[list[Any], list[str]]:
+        update = Update(confirmed={"image": consul(tag)})
+        live = read_live_cluster(NAMING, settings, update, pulumi.ResourceOptions())
+        return [*outdated_envoys(settings, update, live.old_envoys)], [*live_warnings(settings, live, preview=False)]
+
+    assert asyncio.run(upgrade_from("2.1.0")) == ([], [])
+    (problem,), warnings = asyncio.run(upgrade_from("1.22.7"))
     assert "needs Envoy 1.37 or later, and an older one is in envoyImage. Set image back" in problem.reason
     assert warnings == ["Cannot check that all pods in the mesh have Envoy 1.37 or later: kubectl is not on the PATH"]

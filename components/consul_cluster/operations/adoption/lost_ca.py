@@ -1,7 +1,6 @@
 """Replace a CA whose private key was only in the lost state."""
 
 import json
-import time
 
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, RELOAD_MINUTES
 from consul_cluster.identity import PROJECT, selector
@@ -10,6 +9,7 @@ from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.server import CA_CERTIFICATES, Server
 from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.polling import poll
 from consul_cluster.settings.generations import CA_KEYS
 
 _END = "-----END CERTIFICATE-----\n"
@@ -50,16 +50,13 @@ def trust_new_ca(cluster: RecordedCluster) -> None:
             patch = {"stringData": {CA_CERTIFICATE: trusted + added}}
             server.kubectl("patch", "secret", secret, "--type=merge", f"--patch={json.dumps(patch)}")
     running = ["--field-selector=status.phase=Running", "--output=jsonpath={.items[*].metadata.name}"]
-    deadline = time.monotonic() + RELOAD_MINUTES * 60
     for pod in server.kubectl("get", "pods", selector(naming.labels()), *running).split():
         agent = Server(naming, pod)
-        while missing(agent.run(CA_CERTIFICATES)):
-            if time.monotonic() > deadline:
-                raise OperationError(
-                    f"{pod} does not have the new CA certificate after {RELOAD_MINUTES} min: look at its node, and run "
-                    "the command again"
-                )
-            time.sleep(1)
+        if all(missing(agent.run(CA_CERTIFICATES)) for _ in poll(RELOAD_MINUTES * 60)):
+            raise OperationError(
+                f"{pod} does not have the new CA certificate after {RELOAD_MINUTES} min: look at its node, and run "
+                "the command again"
+            )
         agent.run("consul reload")
 
 

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote
 
-from consul_cluster.catalog.sidecar import RUN_DIR, container_name
+from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.identity import ENVOY
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
 from consul_cluster.catalog.annotation_rules import MESH
-from consul_cluster.catalog.sidecar import container_name
+from consul_cluster.catalog.pod_layout import container_name
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, upstream_of

@@ -4,8 +4,8 @@ import json
 from collections.abc import Iterator
 from urllib.parse import quote
 
+from consul_cluster.catalog.pod_layout import PROBLEMS_FILE
 from consul_cluster.catalog.service_rules import SERVICE
-from consul_cluster.catalog.sync import PROBLEMS_FILE
 from consul_cluster.operations.explain.facts import Json
 from consul_cluster.operations.explain.findings import Finding
 from consul_cluster.operations.server import Server

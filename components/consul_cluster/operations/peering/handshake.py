@@ -11,6 +11,7 @@ from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, dials, peer_states
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.polling import poll
 
 # A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
 _TIMEOUT_SECONDS = 180
@@ -121,8 +122,8 @@ def _what_to_check(acceptor: Side, dialer: Side, hosts: list[str]) -> str:
 
 def _wait(side: Side, what: str, condition: Callable[[Mapping[str, Any]], bool]) -> None:
     print(f"Waiting at most {_TIMEOUT_SECONDS} s for stack {side.stack} to {what}", flush=True)
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while True:
+    last = ""
+    for _ in poll(_TIMEOUT_SECONDS):
         try:
             peering = side.peering()
             if condition(peering):
@@ -130,9 +131,7 @@ def _wait(side: Side, what: str, condition: Callable[[Mapping[str, Any]], bool])
             last = f"The peering is {peering.get('State', 'gone')}"
         except OperationError as error:
             last = str(error)
-        if time.monotonic() > deadline:
-            raise OperationError(
-                f"Stack {side.stack} did not {what} within {_TIMEOUT_SECONDS} s. {last}. Look for `peering` in the "
-                "logs of the leaders, and run the command again"
-            )
-        time.sleep(1)
+    raise OperationError(
+        f"Stack {side.stack} did not {what} within {_TIMEOUT_SECONDS} s. {last}. Look for `peering` in the "
+        "logs of the leaders, and run the command again"
+    )

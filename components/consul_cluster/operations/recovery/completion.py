@@ -1,12 +1,12 @@
 """Wait until a recovered cluster is as declared."""
 
-import time
 from datetime import UTC, datetime
 
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import ask
 from consul_cluster.operations.status.report import status
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.polling import poll
 
 # A new server needs about 20 s for each GB of data, and 10 s until it votes.
 _TIMEOUT_SECONDS = 900
@@ -21,11 +21,9 @@ def wait_until_complete(stack: str, cluster: RecordedCluster) -> None:
 
     Raises OperationError after 15 minutes.
     """
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
     declared = int(cluster.settings["serverReplicas"])
-    complete = 0
-    while complete < _LOOKS:
-        time.sleep(_POLL_SECONDS)
+    complete, waits = 0, ""
+    for _ in poll(_TIMEOUT_SECONDS, _POLL_SECONDS):
         try:
             now = status(cluster, ask(stack, cluster), datetime.now(UTC))
         except OperationError as error:
@@ -33,10 +31,11 @@ def wait_until_complete(stack: str, cluster: RecordedCluster) -> None:
         else:
             if now.may_restart_servers and now.voters == declared:
                 complete += 1
+                if complete == _LOOKS:
+                    return
                 continue
             # Without a leader, the first problem only says so.
             waits = f"{now.voters} of {declared} servers vote. {next(iter(now.problems), '') if now.leader else ''}"
         complete = 0
-        if time.monotonic() > deadline:
-            raise OperationError(f"After {_TIMEOUT_SECONDS} s, {waits}. See consul-cluster status {stack}")
         print(f"Waiting: {waits}", flush=True)
+    raise OperationError(f"After {_TIMEOUT_SECONDS} s, {waits}. See consul-cluster status {stack}")

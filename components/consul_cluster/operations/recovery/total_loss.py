@@ -1,7 +1,6 @@
 """Form a new cluster after all servers have lost their data: from a snapshot, or empty."""
 
 import tempfile
-import time
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -18,6 +17,7 @@ from consul_cluster.operations.snapshots.restore import restore
 from consul_cluster.operations.snapshots.save import file_name
 from consul_cluster.operations.snapshots.temporary_server import registrations_in, temporary_server
 from consul_cluster.operations.terminal import OperationError, require_terminal, run_in_terminal
+from consul_cluster.polling import poll
 
 # A server that is needed by the majority stops after 120 s, and Kubernetes kills it 30 s later.
 _TIMEOUT_SECONDS = 180
@@ -81,11 +81,10 @@ def _restart_agents(server: Server) -> None:
     """
     old = _uids(server)
     server.kubectl("delete", "pods", selector(server.naming.labels()), "--wait=false")
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while ending := old & _uids(server):
-        if time.monotonic() > deadline:
-            raise OperationError(f"{len(ending)} pods have not ended after {_TIMEOUT_SECONDS} s: look at their nodes")
-        time.sleep(1)
+    for _ in poll(_TIMEOUT_SECONDS):
+        if not (old := old & _uids(server)):
+            return
+    raise OperationError(f"{len(old)} pods have not ended after {_TIMEOUT_SECONDS} s: look at their nodes")
 
 
 def _uids(server: Server) -> set[str]:

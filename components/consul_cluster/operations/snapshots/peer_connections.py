@@ -1,15 +1,15 @@
 """Give a restored cluster new connections to its peers: docs/adr/0042-peering.md."""
 
-import time
 from contextlib import suppress
 from datetime import datetime
 
-from consul_cluster.jobs.peer_watch import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ENDED, peer_states
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.polling import poll
+from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 
 # After a restore, autopilot can take a healthy server for unhealthy for some seconds.
 _HEALTHY_SECONDS = 30
@@ -38,12 +38,9 @@ def connect_again(server: Server, cluster: RecordedCluster) -> None:
 
 def _restart_leader(server: Server) -> bool:
     """Restart the leader when all servers are healthy, and return whether it was restarted."""
-    deadline = time.monotonic() + _HEALTHY_SECONDS
     try:
-        while not server.call("operator/autopilot/state")["Healthy"]:
-            if time.monotonic() > deadline:
-                return False
-            time.sleep(1)
+        if not any(server.call("operator/autopilot/state")["Healthy"] for _ in poll(_HEALTHY_SECONDS)):
+            return False
         print("Restarting the leader, so that the peers connect again", flush=True)
         (leader := server.leader()).run("kill 1")
     except OperationError:
@@ -56,10 +53,10 @@ def _restart_leader(server: Server) -> bool:
 
 def _still_silent(server: Server, cluster: RecordedCluster, peers: set[str], since: datetime) -> set[str]:
     """Wait for a message after `since` from each of `peers`, and return those that stay silent."""
-    deadline = time.monotonic() + _RETURN_SECONDS
     print(f"Waiting at most {_RETURN_SECONDS} s to hear from {', '.join(sorted(peers))}", flush=True)
-    while peers and time.monotonic() < deadline:
-        time.sleep(1)
+    for _ in poll(_RETURN_SECONDS):
         states = peer_states(cluster, peerings_of(server))
         peers = peers - {each.name for each in states if each.last_heard and each.last_heard > since}
+        if not peers:
+            break
     return peers

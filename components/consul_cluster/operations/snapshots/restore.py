@@ -1,6 +1,5 @@
 """Restore a snapshot in the cluster from which it was taken, or in a cluster with other agents, keys and tokens."""
 
-import time
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import suppress
 from dataclasses import replace
@@ -14,6 +13,7 @@ from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.registrations import Registration, foreign_nodes
 from consul_cluster.operations.snapshots.save import open_file, save
 from consul_cluster.operations.terminal import OperationError
+from consul_cluster.polling import poll
 
 _RESTORE = """
 file=$(mktemp)
@@ -118,15 +118,12 @@ def _restart(server: Server, pod: str) -> bool:
     # A pod that was deleted meanwhile needs no restart.
     with suppress(OperationError):
         replace(server, pod=pod).run("kill 1")
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while True:
+    for _ in poll(_TIMEOUT_SECONDS):
         # A DaemonSet gives the successor of a deleted pod another name.
         awaited = [status for name, status in _client_containers(server).items() if name == pod or name not in before]
         if all(status.get("ready") and status["containerID"] != old for status in awaited):
             return True
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(1)
+    return False
 
 
 def _client_containers(server: Server) -> dict[str, dict[str, Any]]:
@@ -139,12 +136,12 @@ def _client_containers(server: Server) -> dict[str, dict[str, Any]]:
 
 
 def _wait_for_agents(server: Server, wanted: set[str]) -> None:
-    deadline = time.monotonic() + _TIMEOUT_SECONDS
-    while missing := wanted - {node["Node"] for node in server.call("catalog/nodes")}:
-        if time.monotonic() > deadline:
-            names = ", ".join(sorted(missing))
-            raise OperationError(
-                f"After {_TIMEOUT_SECONDS} s these agents are not in the catalog: {names}. Read the logs of their pods"
-            )
-        print(f"Waiting for {len(missing)} of {len(wanted)} agents to register: {', '.join(sorted(missing))}")
-        time.sleep(_POLL_SECONDS)
+    names = ""
+    for _ in poll(_TIMEOUT_SECONDS, _POLL_SECONDS):
+        if not (missing := wanted - {node["Node"] for node in server.call("catalog/nodes")}):
+            return
+        names = ", ".join(sorted(missing))
+        print(f"Waiting for {len(missing)} of {len(wanted)} agents to register: {names}")
+    raise OperationError(
+        f"After {_TIMEOUT_SECONDS} s these agents are not in the catalog: {names}. Read the logs of their pods"
+    )

@@ -153,13 +153,16 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
         best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
         server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
         check_context(stack, cluster, server.run(CA_CERTIFICATES))
+        keys = pool.submit(_findings, server, cluster, pods, "keys")
+        voters = pool.submit(_findings, server, cluster, pods, "servers")
+        # Without a leader, each call would wait for one in turn.
+        server = server.prefetch(*_paths(cluster)) if agents[best].leads else server
         members = pool.submit(_members, server)
         raft_peers = pool.submit(_raft_peers, server)
-        keys = pool.submit(_findings, server, cluster, pods, "keys")
         tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
         peerings = peerings_of(server) if cluster.peers else None
         workload_problems += [*_refused_routes(server, cluster), *_refused_services(server, cluster)]
-        unready = _findings(server, cluster, pods, "servers")
+        unready = voters.result()
         if unready is None:
             unready = ["The pre-flight check's look at the servers did not end: look again"]
         return Answers(
@@ -176,6 +179,15 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
             update.result(),
             peerings,
         )
+
+
+def _paths(cluster: RecordedCluster) -> Iterator[str]:
+    """Yield what the status reads from Consul's API."""
+    yield from ("agent/members", "operator/raft/configuration?stale")
+    if cluster.record.get(ACCESSORS):
+        yield from ("acl/tokens", "acl/token/self", "acl/auth-methods")
+    if cluster.settings.get("apiGateways"):
+        yield from ("config/http-route?stale", "config/tcp-route?stale")
 
 
 def _refused_pods(server: Server, listed: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:

@@ -8,6 +8,7 @@ import pulumi
 import pytest
 
 from consul_cluster.changes import stuck_pods as module
+from consul_cluster.changes.provider_kubectl import Kubectl
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck, stuck_pods
 
 METADATA = {"namespace": "consul", "name": "consul", "uid": "ours"}
@@ -68,15 +69,15 @@ def deleted(monkeypatch, *stateful_sets) -> list[str]:
     """Return the pods that are deleted if kubectl finds these StatefulSets, one after the other."""
     answers, names = iter(stateful_sets), []
 
-    def kubectl(_namespace, verb, kind, *_arguments, stdin=""):
+    def kubectl(_self, _option, _namespace, verb, kind="", *_arguments, seconds, stdin=""):
         if verb == "delete":
             names.extend(each["metadata"]["name"] for each in json.loads(stdin)["items"])
         return json.dumps(
             next(answers) if kind == "statefulset" else {"items": [pod("consul-1", started=(True,)), pod()]}
         )
 
-    monkeypatch.setattr(module, "_kubectl", kubectl)
-    asyncio.run(delete_stuck_pods(METADATA, 2))
+    monkeypatch.setattr(Kubectl, "run", kubectl)
+    asyncio.run(delete_stuck_pods(METADATA, 2, pulumi.ResourceOptions()))
     return names
 
 
@@ -91,13 +92,13 @@ def test_nothing_is_deleted_in_another_cluster(monkeypatch, warnings) -> None:
 
 
 def test_the_wait_has_a_limit(monkeypatch, warnings) -> None:
-    monkeypatch.setattr(module, "_WAIT_SECONDS", 0.5)
+    monkeypatch.setattr(module, "_WAIT_SECONDS", 0)
     assert deleted(monkeypatch, stateful_set(generation=1)) == []
     assert "has not noticed the new pod template" in warnings[0]
 
 
 def test_without_kubectl_a_warning_says_what_to_do(monkeypatch, warnings, tmp_path) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
-    asyncio.run(delete_stuck_pods(METADATA, 2))
+    asyncio.run(delete_stuck_pods(METADATA, 2, pulumi.ResourceOptions()))
     assert "kubectl is not on the PATH" in warnings[0]
     assert "kubectl -n consul delete pod" in warnings[0]

@@ -1,5 +1,6 @@
 """The preview's warnings about services in intentions that nothing knows, with a fake `kubectl`."""
 
+import asyncio
 import json
 import time
 from pathlib import Path
@@ -8,9 +9,12 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.mesh import intention_warnings
+from consul_cluster import live_cluster
+from consul_cluster.changes.update import Update
 from consul_cluster.mesh.intention_warnings import annotated_services, unknown_service_warnings
+from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
+from consul_cluster.update_warnings import live_warnings
 from tests.support.graph import development
 from tests.support.scripts import write_program
 from tests.support.settings import DEVELOPMENT, as_config
@@ -34,7 +38,12 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 def warnings(**changes: Any) -> list[str]:
-    return unknown_service_warnings(development(**changes))
+    settings = development(**changes)
+
+    async def read() -> live_cluster.LiveCluster:
+        return live_cluster.read_live_cluster(Naming("consul", "consul"), settings, Update(), pulumi.ResourceOptions())
+
+    return [*live_warnings(settings, asyncio.run(read()), preview=True)]
 
 
 def test_pods_and_the_templates_of_workloads_count() -> None:
@@ -80,13 +89,16 @@ def test_the_search_ends_when_all_are_found(calls: Path) -> None:
 
 @pytest.mark.parametrize(
     ("program", "reason"),
-    [("echo no context >&2; exit 1", "kubectl failed: no context"), ("exec /bin/sleep 30", "not answer within 1 s")],
+    [
+        ("echo no context >&2; exit 1", "kubectl failed: no context"),
+        ("[ $1 = config ] || exec /bin/sleep 30", "not answer within 1 s"),
+    ],
 )
 def test_without_a_cluster_there_is_one_warning(
     calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
 ) -> None:
     write_program(calls.parent, "kubectl", program)
-    monkeypatch.setattr(intention_warnings, "_WAIT_SECONDS", 1)
+    monkeypatch.setattr(live_cluster, "_WARNING_SECONDS", 1)
     started = time.monotonic()
     (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
     assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning
@@ -108,5 +120,5 @@ def test_many_services_do_not_hide_the_preview() -> None:
 @pytest.mark.parametrize("key", ["intentions", "serviceTokens"])
 def test_no_warning_shows_a_secret(key: str) -> None:
     values = {"intentions": {"*": ["hidden-a"]}, "serviceTokens": ["hidden-b"]}
-    said = str(unknown_service_warnings(Settings.parse(as_config(DEVELOPMENT | values), {key})))
+    said = str(unknown_service_warnings(Settings.parse(as_config(DEVELOPMENT | values), {key}), ()))
     assert ("hidden-a" if key == "intentions" else "hidden-b") not in said

@@ -47,6 +47,13 @@ def test_a_call_is_made_in_the_pod_of_the_first_server(arguments: Path) -> None:
     assert '--request PUT --data {"Node": "gone"} http://127.0.0.1:8500/v1/catalog/deregister' in logged
 
 
+def test_only_what_was_not_prefetched_needs_another_exec(arguments: Path) -> None:
+    write_program(arguments.parent, "curl", r"""case "$*" in *--request*) echo 9 ;; *) printf '1\n\n3\n' ;; esac""")
+    server = Server(Naming("east", "shop")).prefetch("first", "refused", "third")
+    assert [*map(server.call, ("first", "refused", "third")), server.call("first", "PUT")] == [1, 9, 3, 9]
+    assert arguments.read_text().count("kubectl ") == 3
+
+
 def test_the_leader_runs_the_scripts(arguments: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     peers = [{"Node": "east-0", "Leader": False}, {"Node": "east-1", "Leader": True}]
 

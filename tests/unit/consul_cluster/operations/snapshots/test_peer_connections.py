@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from consul_cluster import polling
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
@@ -42,7 +43,7 @@ class FakeServer(Server):
 
     def call(self, path: str, *_: Any, **__: Any) -> Any:
         if path == "operator/autopilot/state":
-            return {"Healthy": peer_connections.time.monotonic() >= self.healthy_at}
+            return {"Healthy": polling.time.monotonic() >= self.healthy_at}
         if path == "operator/raft/configuration":
             return {"Servers": [{"Node": "consul-0", "Leader": False}, {"Node": "consul-1", "Leader": True}]}
         if answer := self.answers[len(self.restarted)]:
@@ -53,7 +54,7 @@ class FakeServer(Server):
 @pytest.fixture(autouse=True)
 def _no_waiting(monkeypatch) -> None:
     slept = []
-    monkeypatch.setattr(peer_connections, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
+    monkeypatch.setattr(polling, "time", SimpleNamespace(sleep=slept.append, monotonic=lambda: sum(slept)))
 
 
 @pytest.mark.parametrize(

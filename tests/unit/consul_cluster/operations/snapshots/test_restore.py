@@ -194,7 +194,7 @@ def test_only_refused_config_entries_let_the_restore_go_on(
 
 
 def test_an_interrupted_restore_says_what_to_do(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consul_cluster.operations.snapshots.restore.time.sleep", Mock(side_effect=KeyboardInterrupt))
+    monkeypatch.setattr("consul_cluster.polling.time.sleep", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(OperationError, match=r"is not complete, .* restore the file again"):
         restore(FakeServer(), CLUSTER, file, REGISTRATIONS, file.with_name("before.snap"))
 

@@ -1,0 +1,94 @@
+"""Run kubectl on the cluster of the Kubernetes provider, for what the provider cannot do.
+
+The program has no other way to the live cluster: docs/adr/0047-ask-the-cluster-of-the-provider.md.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+from collections.abc import Generator, Mapping
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from tempfile import NamedTemporaryFile
+from typing import Any
+
+import pulumi
+
+from consul_cluster.engine.provider_config import provider_config
+from consul_cluster.engine.stack import is_connected
+
+_CONFIG_SECONDS = 10
+
+
+class KubectlError(Exception):
+    """Kubernetes was not asked, or gave no answer. The message says why."""
+
+
+@dataclass(frozen=True)
+class Kubectl:
+    """kubectl with a provider's `kubeconfig`, `context` and `cluster`. Its methods raise KubectlError."""
+
+    config: Mapping[str, str] = field(repr=False)
+
+    def run(self, *arguments: str, seconds: float, stdin: str = "") -> str:
+        """Return what kubectl prints."""
+        if not shutil.which("kubectl"):
+            raise KubectlError("kubectl is not on the PATH")
+        options = [f"--{key}={self.config[key]}" for key in ("context", "cluster") if key in self.config]
+        command = ["kubectl", *options, *arguments]
+        try:
+            with self._environment() as env:
+                result = subprocess.run(
+                    command, input=stdin, env=env, capture_output=True, text=True, check=False, timeout=seconds
+                )
+        except subprocess.TimeoutExpired:
+            raise KubectlError(f"kubectl did not answer within {seconds:.0f} s") from None
+        except OSError as error:
+            raise KubectlError(f"kubectl did not start: {error}") from None
+        if result.returncode:
+            raise KubectlError("kubectl failed: " + result.stderr.strip().rpartition("\n")[2])
+        return result.stdout
+
+    def get(self, namespace: str, *arguments: str, seconds: float) -> Any:
+        """Return the object or the list that `kubectl get` finds."""
+        try:
+            return json.loads(self.run("--namespace", namespace, "get", *arguments, "--output=json", seconds=seconds))
+        except json.JSONDecodeError:
+            raise KubectlError("kubectl printed no JSON") from None
+
+    @contextmanager
+    def _environment(self) -> Generator[Mapping[str, str]]:
+        """Yield kubectl's environment. The provider's `kubeconfig` is a path, or the contents with credentials."""
+        kubeconfig = self.config.get("kubeconfig", "")
+        if "\n" in kubeconfig or kubeconfig.lstrip().startswith("{"):
+            with NamedTemporaryFile(buffering=0) as file:
+                file.write(kubeconfig.encode())
+                yield os.environ | {"KUBECONFIG": file.name}
+        elif kubeconfig:
+            yield os.environ | {"KUBECONFIG": str(Path(kubeconfig).expanduser())}
+        else:
+            yield os.environ
+
+
+async def kubectl_of(opts: pulumi.ResourceOptions) -> Kubectl:
+    """Return kubectl for the cluster of resources with these options. Raises KubectlError if it is not known."""
+    if not is_connected():
+        raise KubectlError("this preview has no cluster")
+    config = await provider_config(opts)
+    if config is None:
+        raise KubectlError("this preview does not know the provider's cluster yet")
+    if "renderYamlToDirectory" in config:
+        raise KubectlError("the provider only writes YAML files")
+    kubectl = Kubectl(config)
+    # Without a context, kubectl would call localhost:8080. In a pod it calls the pod's cluster, as the provider does.
+    if config or "KUBERNETES_SERVICE_HOST" not in os.environ:
+        kubectl.run("config", "view", "--minify", seconds=_CONFIG_SECONDS)
+    return kubectl
+
+
+def check_uid(live: Mapping[str, Any], uid: str) -> None:
+    """Raise KubectlError unless an object that kubectl has read has the UID that the stack knows for it."""
+    if live["metadata"]["uid"] != uid:
+        raise KubectlError("the provider's context is another Kubernetes cluster than the stack's")

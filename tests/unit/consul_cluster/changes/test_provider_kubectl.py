@@ -1,0 +1,54 @@
+"""kubectl gets the provider's cluster, or does not run. tests/preview/test_engine.py has real providers."""
+
+import asyncio
+from pathlib import Path
+from unittest.mock import AsyncMock
+
+import pulumi
+import pytest
+
+from consul_cluster.changes import provider_kubectl
+from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
+from tests.support.scripts import write_program
+
+
+@pytest.fixture(autouse=True)
+def _shell(tmp_path, monkeypatch):
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setenv("KUBECONFIG", "/of/the/shell")
+    monkeypatch.setenv("HOME", "/home/own")
+    monkeypatch.delenv("KUBERNETES_SERVICE_HOST", raising=False)
+
+
+@pytest.mark.parametrize(
+    ("config", "expected"),
+    [
+        ({}, "/of/the/shell get"),
+        ({"context": "east", "cluster": "blue"}, "/of/the/shell --context=east --cluster=blue get"),
+        ({"kubeconfig": "~/east"}, "/home/own/east get"),
+    ],
+)
+def test_kubectl_gets_the_providers_configuration(tmp_path, config, expected):
+    write_program(tmp_path, "kubectl", 'echo "$KUBECONFIG $*"')
+    assert Kubectl(config).run("get", seconds=10).strip() == expected
+
+
+@pytest.mark.parametrize("contents", ["kind: Config\ntoken: s3cr3t", '{"token": "s3cr3t"}'], ids=["YAML", "JSON"])
+def test_credentials_are_only_in_a_private_file_during_the_call(tmp_path, contents):
+    write_program(tmp_path, "kubectl", f'{{ env; echo "$*"; }} >{tmp_path}/seen; ls -l $KUBECONFIG; cat $KUBECONFIG')
+    kubectl = Kubectl({"kubeconfig": contents})
+    listed, _, read = kubectl.run("get", seconds=10).partition("\n")
+    assert (listed[:10], read) == ("-rw-------", contents)
+    assert not Path(listed.split()[-1]).exists()
+    assert "s3cr3t" not in (tmp_path / "seen").read_text() + repr(kubectl)
+
+
+@pytest.mark.parametrize(
+    ("config", "reason"),
+    [(None, "does not know"), ({"renderYamlToDirectory": "out"}, "only writes YAML"), ({}, "no context")],
+)
+def test_without_a_known_cluster_nobody_is_asked(tmp_path, monkeypatch, config, reason):
+    write_program(tmp_path, "kubectl", '[ "$1" != config ] || { echo no context >&2; exit 1; }')
+    monkeypatch.setattr(provider_kubectl, "provider_config", AsyncMock(return_value=config))
+    with pytest.raises(KubectlError, match=reason):
+        asyncio.run(kubectl_of(pulumi.ResourceOptions()))
