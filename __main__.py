@@ -1,10 +1,18 @@
 """The stack: read the settings, create one ConsulCluster, export its outputs."""
 
+# ruff: noqa: E402 - the first statement speeds up the imports
+import gc
+
+# With the default of 700, the collector visits the classes of Pulumi's SDKs again and again.
+gc.set_threshold(100_000)
+
 import pulumi
 
 from components import ConsulCluster, Settings
+from consul_cluster.engine.debug_messages import drop_debug_messages
 from consul_cluster.engine.stack import stack_config
 
+drop_debug_messages()
 cluster = ConsulCluster("consul", Settings.of_stack(*stack_config()))
 for name, value in cluster.outputs().items():
     pulumi.export(name, value)

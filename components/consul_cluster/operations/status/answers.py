@@ -122,15 +122,22 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     Raises OperationError if Kubernetes does not answer, if it has no pod of the cluster, or if this is not the stack's
     cluster.
     """
+    with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
+        return _ask(stack, cluster, pool)
+
+
+def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answers:
     naming = cluster.naming
     server = Server(naming, timeout_seconds=_SHORT_TIMEOUT_SECONDS)
+    update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
+    mark = pool.submit(server.kubectl, "get", "configmap", naming.formed, "--ignore-not-found", "--output=name")
     listed = server.objects("pods,jobs,cronjobs", selector({INSTANCE_LABEL: naming.name}))
     every_pod = _by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
     job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
     workload_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
     cron_jobs = _by_name(listed, "CronJob")
-    formed = bool(server.kubectl("get", "configmap", naming.formed, "--ignore-not-found", "--output=name"))
+    formed = bool(mark.result())
     if not pods:
         raise OperationError(
             "\n".join(workload_problems)
@@ -140,45 +147,44 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
-    with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
-        update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
-        asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
-        answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
-        agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
-        stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
-        servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
-        if not servers:
-            return Answers(pods, agents, stopped, workload_problems, cron_jobs, formed, update_problem=update.result())
-        # The leader, or else one with much data: others may know nothing about the cluster.
-        best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
-        server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
-        check_context(stack, cluster, server.run(CA_CERTIFICATES))
-        keys = pool.submit(_findings, server, cluster, pods, "keys")
-        voters = pool.submit(_findings, server, cluster, pods, "servers")
-        # Without a leader, each call would wait for one in turn.
-        server = server.prefetch(*_paths(cluster)) if agents[best].leads else server
-        members = pool.submit(_members, server)
-        raft_peers = pool.submit(_raft_peers, server)
-        tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
-        peerings = peerings_of(server) if cluster.peers else None
-        workload_problems += [*_refused_routes(server, cluster), *_refused_services(server, cluster)]
-        unready = voters.result()
-        if unready is None:
-            unready = ["The pre-flight check's look at the servers did not end: look again"]
-        return Answers(
-            pods,
-            agents,
-            stopped,
-            workload_problems,
-            cron_jobs,
-            formed,
-            members.result(),
-            raft_peers.result(),
-            [*unready, *(keys.result() or ())],
-            tokens.result(),
-            update.result(),
-            peerings,
-        )
+    asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
+    answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
+    agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
+    stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
+    servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
+    if not servers:
+        return Answers(pods, agents, stopped, workload_problems, cron_jobs, formed, update_problem=update.result())
+    # The leader, or else one with much data: others may know nothing about the cluster.
+    best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
+    server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
+    trusted = pool.submit(server.run, CA_CERTIFICATES)
+    keys = pool.submit(_findings, server, cluster, pods, "keys")
+    voters = pool.submit(_findings, server, cluster, pods, "servers")
+    # Without a leader, each call would wait for one in turn.
+    server = server.prefetch(*_paths(cluster)) if agents[best].leads else server
+    check_context(stack, cluster, trusted.result())
+    members = pool.submit(_members, server)
+    raft_peers = pool.submit(_raft_peers, server)
+    tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
+    peerings = peerings_of(server) if cluster.peers else None
+    workload_problems += [*_refused_routes(server, cluster), *_refused_services(server, cluster)]
+    unready = voters.result()
+    if unready is None:
+        unready = ["The pre-flight check's look at the servers did not end: look again"]
+    return Answers(
+        pods,
+        agents,
+        stopped,
+        workload_problems,
+        cron_jobs,
+        formed,
+        members.result(),
+        raft_peers.result(),
+        [*unready, *(keys.result() or ())],
+        tokens.result(),
+        update.result(),
+        peerings,
+    )
 
 
 def _paths(cluster: RecordedCluster) -> Iterator[str]:
