@@ -1,6 +1,6 @@
 """The stack: read the settings, create one ConsulCluster, export its outputs."""
 
-# ruff: noqa: E402 - the first statement speeds up the imports
+# ruff: noqa: E402 - the collector's threshold must be set before the imports
 import gc
 
 # With the default of 700, the collector visits the classes of Pulumi's SDKs again and again.

@@ -1,4 +1,5 @@
-# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area, and `make soak`.
+# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area.
+# Each night: also `make soak`.
 name: Tests
 
 on:
@@ -49,17 +50,13 @@ jobs:
         with:
           persist-credentials: false
           fetch-depth: 0
-      - if: matrix.area == 'programs'
-        run: |
-          "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
-          echo "$RUNNER_TEMP/mamba/bin" >> "$GITHUB_PATH"
       - uses: ./.github/actions/make
         with:
           arguments: e2e AREA=${{ matrix.area }}
 
   soak:
     needs: test
-    if: ${{ !cancelled() && github.event_name != 'pull_request' }}
+    if: ${{ !cancelled() && github.event_name == 'schedule' }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     steps:

@@ -42,7 +42,7 @@ def _measure(
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
     rolled = Figure(f"{name}: rolling update", aim="≤ 37 s")
-    destroy = Figure(f"{name}: destroy", aim="≤ 27 s")
+    destroy = Figure(f"{name}: destroy", aim="≤ 21 s" if name == "prod" else "≤ 27 s")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
     for number in range(rounds):

@@ -1,4 +1,4 @@
-"""What the program puts into pods, and `consul-cluster` looks for. Pure, so that the command starts quickly."""
+"""Names, labels and paths that the pods and `consul-cluster` share. Pure, so that the command starts quickly."""
 
 import hashlib
 
@@ -6,13 +6,16 @@ from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 
-LABELS = {MESH: "true"}
+MESH_LABELS = {MESH: "true"}
 """The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
 
 RUN_DIR = "/consul/run"
 """The folder that the sidecar shares with Envoy."""
 
-PROBLEMS_FILE = "/tmp/problems"  # noqa: S108 - a volume of the pod's own
+SYNC_DIR = "/tmp"  # noqa: S108 - a volume of the pod's own
+"""The sync's working folder."""
+
+PROBLEMS_FILE = f"{SYNC_DIR}/problems"
 """The sync's file with a line `NAMESPACE/SERVICE: PROBLEM` for each Service that cannot be registered."""
 
 

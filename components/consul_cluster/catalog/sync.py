@@ -8,6 +8,7 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.catalog.pod_layout import SYNC_DIR
 from consul_cluster.catalog.sidecar import SCRIPTS, jq_program
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
@@ -21,8 +22,6 @@ from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.catalog_settings import host_and_port
-
-_WORK = TEMPORARY_MOUNT["mount_path"]
 
 # For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
 _ROUND_SECONDS = 30
@@ -64,15 +63,15 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
     if settings.register_services:
         # The namespaces need not exist yet, so Roles in them cannot give this permission.
         grant_in_all_namespaces(cluster, name, SYNC, _RULES, opts)
-    places = {"CONSUL_HTTP_ADDR": servers_url(naming), "ACCOUNT_DIR": ACCOUNT_DIR, "WORK": _WORK}
+    places = {"CONSUL_HTTP_ADDR": servers_url(naming), "ACCOUNT_DIR": ACCOUNT_DIR, "WORK": SYNC_DIR}
     script = Script(
         sync_command(),
         sync_environment(naming, settings) | places | token_environment(acl),
         _ROUND_SECONDS,
         volumes=[*token_volumes(acl, SYNC), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
-        mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
+        mounts=[*token_mounts(acl), {**TEMPORARY_MOUNT, "mount_path": SYNC_DIR}],
         calls_kubernetes=settings.register_services,
-        ready_file=f"{_WORK}/synced",
+        ready_file=f"{SYNC_DIR}/synced",
     )
     create_deployment(
         name,

@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
-from consul_cluster.catalog.pod_layout import LABELS
+from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.catalog.sidecar import (
     DRAIN_SECONDS,
     Sidecar,
@@ -68,7 +68,7 @@ def mesh_sidecar(
         _registration_container(register, Naming(name, namespace)),
         _envoy(register, envoy_image, envoy_resources),
     ]
-    return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(LABELS))
+    return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(MESH_LABELS))
 
 
 def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:

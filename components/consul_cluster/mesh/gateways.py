@@ -8,7 +8,7 @@ from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import LABELS, RUN_DIR
+from consul_cluster.catalog.pod_layout import MESH_LABELS, RUN_DIR
 from consul_cluster.catalog.sidecar import sleep_before_stop
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
@@ -56,7 +56,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
     for gateway in settings.gateways:
         name = naming.gateway(gateway)
         labels = naming.workload_labels(name)
-        pods = with_extra({"labels": labels | LABELS, "annotations": annotations}, settings.extra_metadata.pods)
+        pods = with_extra({"labels": labels | MESH_LABELS, "annotations": annotations}, settings.extra_metadata.pods)
         apart: PodAffinityTermArgsDict = {
             "label_selector": {"match_labels": labels},
             "topology_key": "kubernetes.io/hostname",

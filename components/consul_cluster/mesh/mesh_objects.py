@@ -7,7 +7,7 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
-from consul_cluster.catalog.pod_layout import LABELS
+from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import CLIENT
@@ -49,7 +49,7 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
     for gateway in (name for name in settings.gateways if name != TERMINATING_GATEWAY):
         callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway(gateway))}})
     return {
-        "pod_selector": {"match_labels": LABELS},
+        "pod_selector": {"match_labels": MESH_LABELS},
         "policy_types": ["Ingress"],
         "ingress": [
             {"from_": callers, "ports": tcp(MESH_PORT)},
@@ -71,6 +71,6 @@ def pod_monitor(settings: Settings) -> dict[str, Any]:
     """
     return {
         "namespaceSelector": {"matchNames": settings.envoy_namespaces},
-        "selector": {"matchLabels": LABELS},
+        "selector": {"matchLabels": MESH_LABELS},
         "podMetricsEndpoints": [{"port": STATUS_PORT_NAME}],
     }

@@ -1,6 +1,5 @@
 """The command `consul-cluster`: day-2 operations on a running cluster."""
 
-import gc
 import time
 from collections.abc import Callable
 from contextlib import suppress
@@ -65,8 +64,7 @@ def _options_of_all_commands(
         bool, typer.Option("--version", callback=_print_version, is_eager=True, help="Print the version, and exit.")
     ] = False,
 ) -> None:
-    # The collector would visit all imported classes again, in the command and at its exit.
-    gc.freeze()
+    pass
 
 
 rotate = typer.Typer(no_args_is_help=True, help="Change keys while the cluster runs.")

@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from consul_cluster.catalog.pod_layout import LABELS, container_name
+from consul_cluster.catalog.pod_layout import MESH_LABELS, container_name
 from consul_cluster.consul.agent_config import MESH_PORT
 from consul_cluster.identity import selector
 from consul_cluster.operations.peering.sides import Side
@@ -87,7 +87,7 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
         return
     for namespace in here.cluster.settings["meshNamespaces"]:
         mesh = replace(here.server, naming=replace(here.cluster.naming, namespace=namespace))
-        for pod in mesh.objects("pods", selector(LABELS), "--field-selector=status.phase=Running"):
+        for pod in mesh.objects("pods", selector(MESH_LABELS), "--field-selector=status.phase=Running"):
             name, container = pod["metadata"]["name"], f"--container={container_name(here.cluster.naming)}"
             if unreached := mesh.kubectl(
                 "exec", name, container, "--", "sh", "-c", _UNREACHED, "sh", *gateways

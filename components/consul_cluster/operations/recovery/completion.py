@@ -33,6 +33,7 @@ def wait_until_complete(stack: str, cluster: RecordedCluster) -> None:
                 complete += 1
                 if complete == _LOOKS:
                     return
+                waits = "all servers vote, but not yet for long enough"
                 continue
             # Without a leader, the first problem only says so.
             waits = f"{now.voters} of {declared} servers vote. {next(iter(now.problems), '') if now.leader else ''}"
