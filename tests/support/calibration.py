@@ -1,4 +1,4 @@
-"""Measure how slow and busy the machine is during a test: docs/testing.md, Behavior and time."""
+"""Measure how slow the machine is during a test: docs/testing.md, Behavior and time."""
 
 import time
 import zlib
@@ -9,25 +9,26 @@ from threading import Event, Thread
 
 from tests.support.writes import LONGEST_GAP_SECONDS
 
-# The probe calls no Consul, so a slower product cannot raise its own limit. zlib runs without Python's global lock.
+# The probe does not count its wait for a core, so a product that uses more cannot raise its own limit.
+# zlib runs without Python's global lock.
 _TEXT = " ".join(map(str, range(30_000))).encode()
 _PAUSE_SECONDS = 1
 
-# What the probe takes on an idle core of a Xeon at 2.0 GHz.
+# What the probe takes on a Xeon at 2.0 GHz.
 REFERENCE_SECONDS = 0.011
 
 _LARGEST_FACTOR = 3
 
 
 def _probe() -> float:
-    started = time.perf_counter()
+    started = time.thread_time()
     zlib.compress(_TEXT)
-    return time.perf_counter() - started
+    return time.thread_time() - started
 
 
 @contextmanager
 def probed() -> Generator[list[float]]:
-    """Yield a list that gets the duration of a fixed computation once a second, including its wait for a core."""
+    """Yield a list that gets the processor time of a fixed computation once a second."""
     durations, stop = [_probe()], Event()
 
     def repeat() -> None:
