@@ -54,7 +54,7 @@ def check_rolling_update(stack: Stack, consul: Consul, **changes: Any) -> None:
 def check_way_back(stack: Stack, consul: Consul) -> str:
     """Take back a change with which no server starts, under load. Return what the second update prints."""
     before = consul.uids()
-    too_little = {"requests": {"cpu": "50m", "memory": "24Mi"}, "limits": {"memory": "24Mi"}}
+    too_little = {"requests": {"cpu": "50m", "memory": "16Mi"}, "limits": {"memory": "16Mi"}}
     with writes(stack, consul), consul.watched("server", 3) as missing:
         with stack.configured(stack.settings | {"serverResources": too_little}), stack.updating():
             wait_for("crashes of the first server", lambda: consul.restarts("server").get("consul-2", 0) > 1, 180)
