@@ -157,12 +157,11 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     # The leader, or else one with much data: others may know nothing about the cluster.
     best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
     server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
-    trusted = pool.submit(server.run, CA_CERTIFICATES)
+    check_context(stack, cluster, server.run(CA_CERTIFICATES))
     keys = pool.submit(_findings, server, cluster, pods, "keys")
     voters = pool.submit(_findings, server, cluster, pods, "servers")
     # Without a leader, each call would wait for one in turn.
     server = server.prefetch(*_paths(cluster)) if agents[best].leads else server
-    check_context(stack, cluster, trusted.result())
     members = pool.submit(_members, server)
     raft_peers = pool.submit(_raft_peers, server)
     tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
