@@ -139,7 +139,7 @@ def test_pods_may_log_in_by_declared_methods_only(cluster):
     for name, description in {"by_hand": "", "shop_old": LOGIN_DESCRIPTION, "shop_api": LOGIN_DESCRIPTION}.items():
         method(name, description)
     put(cluster, "binding-rule", {"AuthMethod": "shop_api", "BindType": "service", "BindName": "other"})
-    logins = {"LOGINS": "shop_web shop_api", "NAMESPACE_LOGINS": "blog_", "ACCESS_LOGINS": "shop_web_vault"}
+    logins = {"LOGINS": "shop_web shop_api", "NAMESPACE_LOGINS": "blog_ blog_", "ACCESS_LOGINS": "shop_web_vault"}
     for reserved in ("consul", "consul|web"):
         # There is no Kubernetes.
         code, said = apply(cluster, RESERVED_NAMES=reserved, **logins)

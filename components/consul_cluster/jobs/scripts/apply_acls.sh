@@ -64,7 +64,7 @@ declared_rules() {
             BindName: "${serviceaccount.name}", Selector: "serviceaccount.namespace==\(.[0] | tojson) and \(accounts)"};
         [(env.LOGINS | methods | rule(own_account)),
          (env.ACCESS_LOGINS | methods | rule(own_account) + {BindType: "policy", BindName: (env.ACCESS_POLICY_PREFIX + last)}),
-         (env.NAMESPACE_LOGINS | methods | rule(any_account))]'
+         (env.NAMESPACE_LOGINS | methods | rule(any_account))] | unique'
 }
 
 # `write_methods RULES`: write the auth methods, with which the leader asks Kubernetes who a pod is, and the rules that differ.
