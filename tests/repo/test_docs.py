@@ -115,8 +115,10 @@ def figure_of(row: dict[str, str]) -> Figure:
     return Figure(what, against, aim.removesuffix(" (missed)"), result.partition(" ")[2], samples, others)
 
 
-def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims() -> None:
-    tables = re.findall(r"(?:^\|.*\n)+", (PROJECT_DIR / "docs" / "benchmarks.md").read_text(), re.MULTILINE)
+@pytest.mark.parametrize(("page", "start"), [("benchmarks.md", "# Benchmarks"), ("capacity.md", "## Measurements")])
+def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims(page: str, start: str) -> None:
+    text = (PROJECT_DIR / "docs" / page).read_text().partition(start)[2]
+    tables = re.findall(r"(?:^\|.*\n)+", text, re.MULTILINE)
     assert tables
     for rows in map(benchmark_rows, tables):
         assert benchmark_rows(table(map(figure_of, rows))) == rows

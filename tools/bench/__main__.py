@@ -1,4 +1,4 @@
-"""Print the tables of docs/benchmarks.md: `make bench`, or `python -m tools.bench --rounds 2 --only mesh`."""
+"""Print the tables of docs/benchmarks.md and docs/capacity.md: `make bench`, or `python -m tools.bench --only mesh`."""
 
 import tempfile
 from enum import StrEnum
