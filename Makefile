@@ -63,6 +63,8 @@ unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they n
 	@$(RUN_AREAS) unit
 
 .PHONY: test
+# Python then compiles only the modules that the tests import.
+test: export PIP_COMPILE := false
 test: lint ## Run the tests without a cluster, and the journey through the main features on a local Kubernetes
 	@$(RUN_AREAS) unit scripts pods quick contracts journey
 
@@ -94,7 +96,7 @@ docs: $(INSTALLED) ## Generate the reference pages and Pulumi.yaml's settings
 	@$(VENV)/python -m tools.reference
 
 .PHONY: bench
-bench: tools checkers ## Measure, and print the tables of docs/benchmarks.md
+bench: tools checkers ## Measure, and print the tables of docs/benchmarks.md and docs/capacity.md
 	$(VENV)/python -m tools.bench
 
 ##@ Prepare
