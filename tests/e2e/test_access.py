@@ -186,7 +186,7 @@ def test_all_agents_accept_large_values_and_many_connections(callers: Consul, st
         """Return how many blocking queries a client answers, each of which has its own connection."""
         command = (
             "curl --silent --http1.1 --cacert /consul/ca.pem --parallel --parallel-immediate --parallel-max 300 "
-            f'--output /dev/null --write-out "%{{http_code}}\\n" '
+            f'--no-progress-meter --output /dev/null --write-out "%{{http_code}}\\n" '
             f'"$CONSUL_HTTP_ADDR/v1/catalog/services?index=999999999&wait=40s&number=[1-{count}]"'
         )
         return callers.run("caller", "sh", "-c", command, check=False).split().count("200")
