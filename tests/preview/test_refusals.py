@@ -1,6 +1,7 @@
 """The real engine refuses changes that a running cluster would not survive, before it changes anything."""
 
 import time
+from statistics import median
 from pathlib import Path
 from typing import Any
 
@@ -92,14 +93,15 @@ def test_other_changes_are_allowed(running: Stack) -> None:
 
 def test_a_refusal_does_not_wait_for_the_program_to_be_killed(running: Stack) -> None:
     """The engine kills a language host that does not exit within 5 s of its signal."""
-    seconds: list[float] = []
-    for change in ({"logLevel": "debug"}, {"datacenter": "dc2"}):
+
+    def seconds(**change: str) -> float:
         running.configure(DEVELOPMENT | change)
         started = time.monotonic()
         running.preview(check="datacenter" not in change)
-        seconds.append(time.monotonic() - started)
-    passed, refused = seconds
-    assert refused < passed + 3
+        return time.monotonic() - started
+
+    # The tests of the other worker can slow down a single preview.
+    assert median(seconds(datacenter="dc2") - seconds(logLevel="debug") for _ in range(3)) < 3
 
 
 def test_an_update_also_refuses_before_it_changes_anything(running: Stack) -> None:
