@@ -123,7 +123,7 @@ def test_links_in_the_metadata_lead_to_files_of_the_release(wheel: Path, reposit
     assert len(own) >= 8
     for link in own:
         path = re.sub(rf"^https://{ADDRESS}(/(blob|tree)/v{VERSION}/|/issues$|$)", "", link)
-        assert (repository / path).exists(), link
+        assert (repository / path.partition("#")[0]).exists(), link
     assert all(link.startswith("https://") for link in links)
     assert f"git+https://{ADDRESS}@v{VERSION}" in description
     assert "OWNER" not in str(metadata)
