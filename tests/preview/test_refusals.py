@@ -1,8 +1,8 @@
 """The real engine refuses changes that a running cluster would not survive, before it changes anything."""
 
 import time
-from statistics import median
 from pathlib import Path
+from statistics import median
 from typing import Any
 
 import pytest
