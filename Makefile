@@ -63,10 +63,11 @@ unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they n
 	@$(RUN_AREAS) unit
 
 .PHONY: test
-# Python then compiles only the modules that the tests import.
-test: export PIP_COMPILE := false
 test: lint ## Run the tests without a cluster, and the journey through the main features on a local Kubernetes
 	@$(RUN_AREAS) unit scripts pods quick contracts journey
+
+# Python then compiles only the modules that the tests import.
+test: export PIP_COMPILE := false
 
 .PHONY: e2e
 e2e: area $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
