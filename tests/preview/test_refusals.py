@@ -1,6 +1,5 @@
 """The real engine refuses changes that a running cluster would not survive, before it changes anything."""
 
-import time
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -9,6 +8,7 @@ import pytest
 
 from tests.support.settings import PRODUCTION
 from tests.support.stack import WITHOUT_CLUSTER, Stack
+from tools.bench.figures import seconds
 
 NODES = [f"node-{number}" for number in range(1, 8)]
 DEVELOPMENT: dict[str, Any] = {"environment": "development", "storageNodes": NODES, "serverReplicas": 7}
@@ -94,14 +94,12 @@ def test_other_changes_are_allowed(running: Stack) -> None:
 def test_a_refusal_does_not_wait_for_the_program_to_be_killed(running: Stack) -> None:
     """The engine kills a language host that does not exit within 5 s of its signal."""
 
-    def seconds(**change: str) -> float:
+    def preview_seconds(**change: str) -> float:
         running.configure(DEVELOPMENT | change)
-        started = time.monotonic()
-        running.preview(check="datacenter" not in change)
-        return time.monotonic() - started
+        return seconds(lambda: running.preview(check="datacenter" not in change))
 
     # The tests of the other worker can slow down a single preview.
-    assert median(seconds(datacenter="dc2") - seconds(logLevel="debug") for _ in range(3)) < 3
+    assert median(preview_seconds(datacenter="dc2") - preview_seconds(logLevel="debug") for _ in range(3)) < 3
 
 
 def test_an_update_also_refuses_before_it_changes_anything(running: Stack) -> None:
