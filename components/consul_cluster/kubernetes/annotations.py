@@ -6,9 +6,13 @@ SKIP_AWAIT = {"pulumi.com/skipAwait": "true"}
 # Wait until the custom resource has the condition Ready.
 WAIT_UNTIL_READY = {"pulumi.com/waitFor": "condition=Ready"}
 
-# Wait until a Deployment has rolled out. By default, the provider may judge an update by the old status.
+# Wait until a Deployment has rolled out. By default, the provider may judge an update by the old status. The reason
+# alone is not enough: it stays for a moment if the update also scales, or returns to an earlier pod template.
+# The provider's parser allows no space before the second &&.
 WAIT_FOR_ROLLOUT = {
-    "pulumi.com/waitFor": 'jsonpath={.status.conditions[?(@.type=="Progressing")].reason}=NewReplicaSetAvailable'
+    "pulumi.com/waitFor": 'jsonpath={.status.conditions[?(@.type=="Progressing"'
+    "&&$.status.updatedReplicas==$.status.replicas&&$.status.availableReplicas==$.spec.replicas)].reason}"
+    "=NewReplicaSetAvailable"
 }
 
 
