@@ -297,6 +297,7 @@ PROGRAMS = (
         cpu_seconds=40,
     ),
     DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
+    CondaPart("jaeger", makes=("jaeger-all-in-one",)),
     PythonPart("patroni"),
     MavenPart("spring-cloud-consul"),
     GoPart("prometheus", makes=("prometheus",), cpu_seconds=150, tags=("remove_all_sd", "enable_consul_sd")),
@@ -306,7 +307,7 @@ PROGRAMS = (
     ),
     GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
 )
-"""Programs that use Consul, on which `make programs` tries the pages in docs/programs."""
+"""Programs that use Consul, on which `make programs` tries the pages in docs/programs; and a collector of traces."""
 
 MACHINE = (
     DebianPart(
