@@ -180,7 +180,7 @@ config:
     description: 'The services of other projects: each gets a token that may register it. If a service has several entries, such as `web/2` and `web`, the output has the token of the first one'
     default: []
   serviceLogins:
-    description: The Kubernetes ServiceAccounts of other projects whose pods may log in to Consul. They get a token that may register the service with the name of the ServiceAccount
+    description: The Kubernetes ServiceAccounts of other projects whose pods may log in to Consul. They get a token that may register the service with the name of the ServiceAccount. Only the listed namespaces may use this name, also for a Service
     default: []
   accessTokens:
     description: The tokens of other programs, by name, each with its rules, and with the ServiceAccounts whose pods may log in for a token with these rules
@@ -207,8 +207,11 @@ config:
   validateServices:
     description: Whether, with `registerServices`, Kubernetes refuses a Service with a wrong annotation
     default: true
+  serviceNamespaceSuffix:
+    description: Whether a Service is registered as `NAME-NAMESPACE`, unless its annotation gives it a name
+    default: false
   externalServices:
-    description: Services outside Kubernetes, with the addresses of their instances. Nobody checks their health
+    description: Services outside Kubernetes, with the addresses of their instances. Their names are reserved. Nobody checks their health
     default: {}
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy
@@ -249,6 +252,9 @@ config:
     type: string
     description: The address of a load balancer in front of the mesh gateway. The meshes of peers then need no route to pods here
     default: ''
+  gatewayPods:
+    description: The number and the size of each gateway's pods, and how slowly a rollout replaces them
+    default: {}
   clusterDns:
     type: string
     description: 'Who makes Kubernetes'' DNS forward Consul''s names, so that every pod resolves them: the stack (coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)'

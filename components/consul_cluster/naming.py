@@ -140,6 +140,11 @@ class Naming:
         return f"{self.name}-sync"
 
     @property
+    def tracing(self) -> str:
+        """Return the name of the Job in which Envoy checks the tracing, and of its ServiceAccount."""
+        return f"{self.name}-tracing"
+
+    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -174,6 +179,7 @@ class Naming:
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
             self.sync: settings.syncs,
+            self.tracing: settings.mesh_namespaces and settings.tracing,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 

@@ -46,6 +46,7 @@ from consul_cluster.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.mesh.gateways import create_gateways
 from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
 from consul_cluster.mesh.official_chart import create_chart_secret
+from consul_cluster.mesh.tracing import create_tracing_check
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import create_network_policies
@@ -146,12 +147,12 @@ def lay_foundation(name: str, settings: Settings, update: Update, credentials: C
 
 
 def check_servers(base: Foundation, steps: Steps) -> Checked:
-    """Run the pre-flight check."""
+    """Run the pre-flight check, and let Envoy check the tracing before Consul gets it."""
     cluster = base.cluster
     guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas], base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(job)
+    steps.done(job, *create_tracing_check(cluster, steps.next()))
     return Checked(job, guard, steps.next())
 
 

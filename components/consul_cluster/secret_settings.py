@@ -1,6 +1,7 @@
 """Keep settings secret that are secrets in the stack's configuration: in the state, in previews and in outputs."""
 
 from collections.abc import Iterator
+from dataclasses import asdict
 from typing import Any, Literal, cast, get_origin
 
 import pulumi
@@ -60,7 +61,8 @@ def _texts(settings: Settings) -> set[str]:
     if not (secrets := settings.secrets):
         return set()
     public = {settings.namespace}
-    found: set[str] = set()
+    # Envoy's bootstrap has the values of these JSON texts, not the texts.
+    found = {*_strings(asdict(settings.tracing) if "configEntries" in secrets else None)}
     for entry in Settings.entries():
         if get_origin(Settings.model_fields[entry.name].annotation) is Literal:
             continue

@@ -5,6 +5,7 @@ from datetime import datetime, timedelta
 
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
+from consul_cluster.consul.gateway_warnings import gateway_warnings
 from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.consul_versions import dotted, oldest_envoy, unmaintained_warning
 from consul_cluster.identity import PROJECT
@@ -12,6 +13,7 @@ from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.mesh.intention_warnings import unknown_service_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
+from consul_cluster.settings.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
 
 
@@ -44,6 +46,9 @@ def warnings(
     if update.starts_over:
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(naming, settings)
+    yield from gateway_warnings(naming, settings)
+    for key in (key for key in IGNORED_KEYS if key in settings.proxy_config and settings.mesh_namespaces):
+        yield f"{PROJECT}:configEntries: the stack's Envoys ignore {key} in proxy-defaults. {IGNORED_KEYS[key]}"
 
 
 def live_warnings(settings: Settings, live: LiveCluster, *, preview: bool) -> Iterator[str]:

@@ -1,20 +1,16 @@
 """Calls enter the mesh by an API gateway, and leave it by the terminating gateway: docs/gateways.md."""
 
 from collections.abc import Callable, Iterator
-from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption, PrivateFormat
 
 from consul_cluster.catalog.pod_layout import container_name
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application, instances
 from tests.support.consul import Consul, client_names, wait_for
 from tests.support.faults import Scene, killed
+from tests.support.gateways import tls_secret
 from tests.support.mesh import (
     CURL,
     EXAMPLES,
@@ -56,20 +52,6 @@ LINKS = {"legacy": {}, "secure": {"serverName": "door.test", "caSecret": "truste
 CALLED = {80: DOOR, 443: f"https://{DOOR}", 5432: DOOR, 7000: "legacy"}
 
 
-def tls_secret(name: str, host: str) -> dict[str, Any]:
-    key, subject, now = (
-        ec.generate_private_key(ec.SECP256R1()),
-        x509.Name.from_rfc4514_string(f"CN={host}"),
-        datetime.now(UTC),
-    )
-    made = x509.CertificateBuilder(subject, subject, key.public_key(), 1, now - timedelta(1), now + timedelta(1))
-    made = made.add_extension(x509.SubjectAlternativeName([x509.DNSName(host)]), critical=False)
-    pem = made.sign(key, hashes.SHA256()).public_bytes(Encoding.PEM).decode()
-    private = key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, NoEncryption()).decode()
-    data = {"tls.crt": pem, "tls.key": private, "ca.crt": pem}
-    return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
-
-
 @pytest.fixture(scope="module")
 def mesh(cluster: LocalKubernetes) -> Consul:
     return prepare(cluster)
@@ -81,7 +63,9 @@ def gated(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempP
     stack = Stack(tmp_path_factory.mktemp("gateways"), kubeconfig=cluster.kubeconfig)
     base = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")} | {"namespace": NAMESPACE}
     http = {"Kind": "service-defaults", "Name": "legacy", "Protocol": "http"}
-    stack.configure(with_mesh(base, http, legacy=["caller"], secure=["caller"]))
+    stack.configure(
+        with_mesh(base, http, http | {"Name": "secure", "Protocol": "tcp"}, legacy=["caller"], secure=["caller"])
+    )
     stack.up()
     secret, outside = tls_secret("door", "door.test"), restricted_namespace(cluster.kubeconfig, "outside")
     apply(Consul(cluster.kubeconfig, NAMESPACE), secret, secret | {"metadata": {"name": "trusted"}})

@@ -7,25 +7,30 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.applications import account, instances, tried
+from consul_cluster.consul.name_owners import MERGED_LOOKUP
+from tests.support.applications import account, application, instances, tried
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.pods import restricted_namespace, running
-from tests.support.services import addresses, apply, endpoints, service
+from tests.support.services import addresses, apply, endpoints, service, sync_pods
 from tests.support.sites import explained, site
 from tests.support.stack import PROJECT_DIR, Stack
+from tools.devcluster import faults
 
 WRONG = [
-    *(("service", name) for name in ("consul", "vault", "a.b", "no")),
-    *(("port", "8080"), ("address", "load-balancer"), ("meta", "team")),
+    *(("service", name) for name in ("consul", "vault", "a.b", "no", "billing")),
+    *(("port", "8080"), ("address", "load-balancer"), ("meta", "team"), ("meta", "a=1,a=2")),
 ]
 NAMED_PORT = {"port": 80, "targetPort": "http"}
 
 SETTINGS = {
-    "clientNamespaces": ["shop", "missing"],
+    "clientNamespaces": ["shop", "bank", "missing"],
     "registerServices": True,
-    "serviceLogins": ["missing/vault"],
-    "externalServices": {"billing": ["billing.example.com:443", "[fd00::5]:443"]},
+    "serviceLogins": ["missing/vault", "shop/shared", "bank/shared"],
+    "externalServices": {
+        "billing": ["billing.example.com:443", "[fd00::5]:443"],
+        "named": ["kubernetes.default.svc.cluster.local:443"],
+    },
 }
 
 
@@ -37,6 +42,11 @@ def shop(stack: Stack) -> Iterator[Consul]:
     yield restricted_namespace(stack.kubeconfig, "shop")
     stack.configure(before)
     stack.up()
+
+
+@pytest.fixture(scope="module")
+def bank(shop: Consul) -> Consul:
+    return restricted_namespace(shop.kubeconfig, "bank")
 
 
 def test_the_example_follows_its_pods(stack: Stack, shop: Consul, consul: Consul) -> None:
@@ -95,6 +105,44 @@ def test_components_with_one_service_account_become_two_services(shop: Consul, c
             assert wait_for(name, lambda name=name: addresses(consul, name), 10) == [f"{shop.address(name)}:8080"]
 
 
+def test_no_pod_gets_the_name_of_an_external_service(shop, consul):
+    with running(shop, account("billing")):
+        assert "externalServices reserves it" in tried(shop, application("billing", port="80"))
+        login = json.dumps({"AuthMethod": "shop_", "BearerToken": shop.kubectl("create", "token", "billing").strip()})
+        said = consul.run("consul-0", "curl", "--silent", "--data", "@-", "127.0.0.1:8500/v1/acl/login", stdin=login)
+        assert "Permission denied" in said
+
+
+def test_an_instance_with_a_host_name_resolves(shop, consul):
+    address = consul.kubectl("get", "service/kubernetes", "--namespace=default", "--output=jsonpath={.spec.clusterIP}")
+    for agent in ("consul-0", "consul-client-0"):
+        assert f"Address: {address}" in consul.run(
+            agent, "nslookup", "-type=a", "named.service.consul", "127.0.0.1:8600"
+        )
+
+
+def test_a_name_in_two_namespaces_is_reported_unless_it_is_shared_or_has_a_suffix(stack, shop, bank, consul):
+    def lookups():
+        ask = ("curl", "--silent", "--header", "@-", "127.0.0.1:8500/v1/agent/metrics")
+        return MERGED_LOOKUP in consul.run(consul.leader(), *ask, stdin=f"X-Consul-Token: {consul.token}")
+
+    both = (service("api"), endpoints("api", True), service("db", service="shared"), endpoints("db", True))
+    with running(shop, *both), running(bank, *both):
+        wait_for("instances", lambda: len(addresses(consul, "api") + addresses(consul, "shared")) == 4, 10)
+        merged = "api has instances in the namespaces bank and shop, so"
+        assert merged in explained(stack, "shop/service/api", check=False)
+        assert "as serviceLogins declares" in explained(stack, "shop/service/db")
+        said = consul_cluster(stack, "status", stack.name, check=False)
+        assert (merged in said, "shared has" in said) == (True, False)
+        wait_for("lookup for the alert", lookups)
+        with stack.configured(stack.settings | {"serviceNamespaceSuffix": True}):
+            stack.up()
+            assert [len(addresses(consul, name)) for name in ("api", "api-shop", "api-bank", "shared")] == [0, 1, 1, 2]
+            assert "No problems" in consul_cluster(stack, "status", stack.name)
+            assert "a shorter name than" in tried(shop, service("web"), name="a" * 60)
+    stack.up()
+
+
 def test_without_the_policy_a_wrong_annotation_changes_nothing(stack: Stack, shop: Consul, consul: Consul) -> None:
     stack.configure(stack.settings | {"validateServices": False})
     stack.up()
@@ -148,6 +196,69 @@ def test_nothing_is_deleted_while_kubernetes_refuses(stack: Stack, shop: Consul,
         wait_for("second instance", lambda: len(addresses(consul, "web")) == 2, 10)
 
 
+def test_a_namespace_that_gets_429_delays_no_other(shop, bank, consul):
+    common = {"apiVersion": "flowcontrol.apiserver.k8s.io/v1", "metadata": {"name": "refuse"}}
+    nothing = {"nominalConcurrencyShares": 0, "borrowingLimitPercent": 0, "limitResponse": {"type": "Reject"}}
+    level = common | {"kind": "PriorityLevelConfiguration", "spec": {"type": "Limited", "limited": nothing}}
+    rule = {
+        "subjects": [
+            {"kind": "ServiceAccount", "serviceAccount": {"namespace": consul.namespace, "name": "consul-sync"}}
+        ],
+        "resourceRules": [{"verbs": ["*"], "apiGroups": ["*"], "resources": ["*"], "namespaces": ["bank"]}],
+    }
+    schema = common | {
+        "kind": "FlowSchema",
+        "spec": {"priorityLevelConfiguration": {"name": "refuse"}, "rules": [rule]},
+    }
+    names = [f"vault{number}" for number in range(10)]
+    refused = [each for name in names for each in (service(name), endpoints(name, True))]
+    with running(bank, *refused), running(shop, service("web"), endpoints("web", False)):
+        wait_for("instances", lambda: all(addresses(consul, name) for name in names))
+        with running(consul, level, schema):
+            time.sleep(2)
+            apply(bank, *(endpoints(name, True, True) for name in names))
+            apply(shop, endpoints("web", True))
+            wait_for("instance", lambda: addresses(consul, "web"), 10)
+            assert "429" in consul.kubectl("logs", "--selector=app.kubernetes.io/name=consul-sync")
+            assert all(addresses(consul, name) for name in names)
+        wait_for("second instances", lambda: all(len(addresses(consul, name)) == 2 for name in names), 10)
+
+
+def test_either_pod_alone_follows_kubernetes(cluster, shop, consul):
+    with running(shop, service("web"), endpoints("web", False)):
+        for count, pod in enumerate(sync_pods(consul), 1):
+            faults.freeze(cluster, consul.namespace, pod)
+            try:
+                apply(shop, endpoints("web", *[True] * count))
+                wait_for("instances", lambda count=count: len(addresses(consul, "web")) == count, 10)
+            finally:
+                faults.thaw(cluster, consul.namespace, pod)
+
+
+def test_the_catalog_follows_the_loss_of_a_node_of_the_sync(cluster, shop, consul):
+    def ready_endpoints():
+        slices = shop.objects("endpointslices", "--selector=kubernetes.io/service-name=web")
+        return sum(endpoint["conditions"]["ready"] for each in slices for endpoint in each["endpoints"] or ())
+
+    nodes = {pod["spec"]["nodeName"] for pod in sync_pods(consul).values()}
+    assert len(nodes) == 2
+    lost = min(nodes - {consul.node("consul-0")})
+    pods = {node: site(f"web-{node}", account="web") for node in consul.nodes()}
+    for node, made in pods.items():
+        made["spec"]["nodeName"] = node
+    selecting = service("web") | {"spec": {"selector": {"app": "web"}, "ports": [NAMED_PORT]}}
+    with running(shop, account("web"), *pods.values(), selecting):
+        wait_for("instances", lambda: len(addresses(consul, "web")) == 3, 10)
+        faults.cut(cluster, lost)
+        try:
+            wait_for("Kubernetes", lambda: ready_endpoints() == 2, 120)
+            known = time.monotonic()
+            wait_for("Consul", lambda: len(addresses(consul, "web")) == 2, 10)
+            print(f"Consul followed after {time.monotonic() - known:.1f} s")
+        finally:
+            faults.heal(cluster, lost)
+
+
 def test_the_instances_go_with_the_settings(stack: Stack, shop: Consul, consul: Consul) -> None:
     assert addresses(consul, "billing") == ["billing.example.com:443", "fd00::5:443"]
     with running(shop, service("web"), endpoints("web", True)):
@@ -158,3 +269,4 @@ def test_the_instances_go_with_the_settings(stack: Stack, shop: Consul, consul: 
     stack.configure(stack.settings | {"externalServices": {}})
     stack.up()
     assert "consul-sync" not in consul.consul("catalog", "nodes")
+    assert consul.consul("kv", "get", "-recurse", "consul-cluster/") == ""

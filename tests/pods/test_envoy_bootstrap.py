@@ -8,6 +8,7 @@ import subprocess
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from functools import partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -17,8 +18,11 @@ import grpc
 import pytest
 
 from consul_cluster import mesh_sidecar
+from consul_cluster.mesh.tracing import check_command
+from consul_cluster.settings.bootstrap_keys import tracing_in
 from tests.support.consul import wait_for
 from tests.support.image import image_command
+from tests.support.mesh import entries_of
 from tests.support.own_ca import ca
 from tools import toolchain
 from tools.toolchain.envoy_archive import PROGRAM
@@ -95,8 +99,26 @@ def test_envoy_accepts_the_bootstrap(tmp_path: Path, pod: dict[str, str]) -> Non
     assert said.stdout == "configuration 'envoy.yaml' OK\n", said.stderr
 
 
+@pytest.mark.parametrize(
+    ("right", "wrong", "message"),
+    [
+        ("", "", "configuration '' OK"),
+        ("shared_span_context", "shared_spans", "shared_spans"),
+        ('"name": "collector"', '"name": "admin"', "duplicate cluster 'admin'"),
+        ('"collector_cluster": "collector"', '"collector_cluster": "other"', "unknown cluster 'other'"),
+        ('"value": 100', '"value": 200', "RandomSampling"),
+    ],
+)
+def test_envoy_checks_the_tracing(tmp_path, right, wrong, message):
+    config = {key: text.replace(right, wrong) for key, text in entries_of("tracing.md")[0]["Config"].items()}
+    command = [envoy(), *check_command(tracing_in(config))[1:]]
+    said = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
+    assert message in said.stdout + said.stderr
+    assert bool(said.returncode) is bool(wrong)
+
+
 @contextmanager
-def https_application(healthy: Event, folder: Path) -> Generator[int]:
+def https_application(healthy: Event, folder: Path, version=ssl.TLSVersion.TLSv1_2) -> Generator[int]:
     """Serve /health with a certificate that nobody trusts. Yield the port."""
 
     class Handler(BaseHTTPRequestHandler):
@@ -104,6 +126,7 @@ def https_application(healthy: Event, folder: Path) -> Generator[int]:
             self.send_error(HTTPStatus.OK if healthy.is_set() and self.path == "/health" else HTTPStatus.NOT_FOUND)
 
     own, context = ca("application"), ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.minimum_version = context.maximum_version = version
     (folder / "own.pem").write_text(own.pem + own.key)
     context.load_cert_chain(folder / "own.pem")
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
@@ -130,7 +153,12 @@ def grpc_application(healthy: Event, _folder: Path) -> Generator[int]:
 
 
 @pytest.mark.parametrize(
-    ("check", "application"), [("https/health", https_application), ("grpc/shop.Cart", grpc_application)]
+    ("check", "application"),
+    [
+        ("https/health", https_application),
+        ("https/health", partial(https_application, version=ssl.TLSVersion.TLSv1_3)),
+        ("grpc/shop.Cart", grpc_application),
+    ],
 )
 def test_envoy_follows_the_health_of_the_application(tmp_path: Path, check: str, application) -> None:
     def flags() -> str:

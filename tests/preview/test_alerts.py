@@ -83,6 +83,11 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
         {3: set(), 13: set(), 25: set(), 28: {"ConsulPeerSilent warning"}, 39: {"ConsulPeerSilent warning"}, 44: set()},
     ),
     (
+        "merged_name",
+        {"server_replicas": 1, "client_replicas": 0, "client_namespaces": ("shop",), "register_services": True},
+        {13: set(), 18: {"ConsulNameInSeveralNamespaces warning"}, 27: set()},
+    ),
+    (
         "power_cut",
         {},
         {

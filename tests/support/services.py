@@ -33,3 +33,8 @@ def apply(namespace: Consul, *objects: dict[str, Any]) -> None:
 
 def addresses(consul: Consul, name: str, query: str = "passing") -> list[str]:
     return sorted("{Address}:{Port}".format_map(each["Service"]) for each in instances(consul, name, query))
+
+
+def sync_pods(consul: Consul) -> dict[str, dict[str, Any]]:
+    pods = consul.objects("pods", "--selector=app.kubernetes.io/name=consul-sync")
+    return {pod["metadata"]["name"]: pod for pod in pods}

@@ -191,6 +191,8 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
 def _container(settings: Settings, role: Role) -> ContainerArgsDict:
     keyring = {"KEYRING": agent_config.KEYRING, "AGENT_KEYRING": agent_config.AGENT_KEYRING}
     environment = keyring | token_environment(role.acl) | go_environment(role.resources) | role.environment
+    if not settings.recursors:
+        environment["CONSUL_RESOLV_CONF"] = "/etc/resolv.conf"
     container: ContainerArgsDict = {
         "name": AGENT,
         "image": settings.image,

@@ -20,7 +20,7 @@ from consul_cluster.catalog.annotation_rules import (
 )
 from consul_cluster.catalog.cel import Validation
 from consul_cluster.catalog.containers import as_json, running_containers
-from consul_cluster.catalog.service_rules import CHANGES_INSTANCES, SERVICE_VARIABLES
+from consul_cluster.catalog.service_rules import CHANGES_INSTANCES, service_variables
 from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
@@ -124,12 +124,12 @@ def validating_spec(
     }
 
 
-def service_spec(namespaces: Sequence[str], validations: Iterable[Validation]) -> dict[str, Any]:
-    """Return the spec of a policy that checks Services."""
+def service_spec(namespaces: Sequence[str], validations: Iterable[Validation], *, suffix: bool) -> dict[str, Any]:
+    """Return the spec of a policy that checks Services. `suffix` is the setting serviceNamespaceSuffix."""
     services = _rule("", ["services"], "CREATE", "UPDATE")
     return {
         **_matching(namespaces, [services], {"changes-instances": CHANGES_INSTANCES}),
-        "variables": _named(SERVICE_VARIABLES),
+        "variables": _named(service_variables(suffix=suffix)),
         "validations": [*validations],
     }
 

@@ -22,6 +22,7 @@ from consul_cluster.catalog.cel import (
 )
 from consul_cluster.catalog.containers import running_containers
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from consul_cluster.consul.name_owners import Owners, external_names
 from consul_cluster.identity import AGENT, ENVOY
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
@@ -38,6 +39,9 @@ CHART_INJECT = "consul.hashicorp.com/connect-inject"
 _OF_THE_CHART = (CHART_INJECT, "consul.hashicorp.com/connect-service-upstreams")
 
 _NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
+
+# In the path; a query may have any %.
+_BROKEN_ESCAPE = "^[^?]*%[0-9a-fA-F]?([^0-9a-fA-F]|$)"
 
 # An environment variable has at most 128 KiB, and a character up to 4 bytes.
 _MOST_CHARACTERS = 30000
@@ -108,7 +112,7 @@ def _declared_ports() -> str:
     return f"variables.containers.map(each, ({declared} + [{probed}]).join(' ')).join(' ').split(' ')"
 
 
-def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validation]:
+def errors(naming: Naming, mesh_namespaces: Sequence[str], owners: Owners) -> Iterator[Validation]:
     """Yield the validations without which a pod could not register."""
     yield from text_errors(ANNOTATIONS, _MOST_CHARACTERS)
     ports = plain_items("port")
@@ -134,6 +138,11 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validatio
         "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health. "
         "A port is a number, or the name of a port of a container",
     )
+    yield annotation_rule(
+        "check",
+        f"!variables.check.matches({json.dumps(_BROKEN_ESCAPE)})",
+        "a path in which two hexadecimal digits follow each %. For the sign itself, write %25",
+    )
     yield from list_errors(_MOST_PAIRS)
     unusable = matches("variables.account", f"default|{naming.reserved_services}")
     yield rule(
@@ -141,6 +150,11 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str]) -> Iterator[Validatio
         f"'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of "
         f"the service; allowed: at most 63 lower-case letters, digits and -, but not default, {AGENT}, "
         f"{naming.login} or NAME-sidecar-proxy. Create one: kubectl create serviceaccount NAME'",
+    )
+    yield rule(
+        f"!({_REGISTERS}) || !(variables.account in {external_names(owners)})",
+        "'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of the service, "
+        "and the setting externalServices reserves it. Use another ServiceAccount'",
     )
     yield from _mesh_errors(naming, mesh_namespaces)
 

@@ -39,11 +39,14 @@ def list_errors(most_pairs: int) -> Iterator[Validation]:
     )
     pair = matches("item", "[a-zA-Z0-9_-]{1,128} *=.*")
     short = "size(bytes(item.split('=', 2)[1].trim())) <= 512"
+    keys = f"{pairs}.map(item, item.split('=')[0].trim())"
+    distinct = f"[{keys}].all(keys, keys.all(key, keys.exists_one(other, other == key)))"
     yield annotation_rule(
         "meta",
-        f"size({pairs}) <= {most_pairs} && {pairs}.all(item, {pair} && {short} && !item.startsWith('consul-'))",
-        f"at most {most_pairs} pairs between commas, such as version=2, team=shop; or one on each line. A key has "
-        "letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
+        f"size({pairs}) <= {most_pairs} && {pairs}.all(item, {pair} && {short} && !item.startsWith('consul-')) "
+        f"&& {distinct}",
+        f"at most {most_pairs} pairs between commas, such as version=2, team=shop; or one on each line. A key "
+        "appears once, has letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
     )
 
 

@@ -1,6 +1,7 @@
 """The objects with which other projects register: a ConfigMap for sidecars, and admission policies."""
 
 import asyncio
+from functools import partial
 from typing import Any
 
 import pulumi
@@ -12,6 +13,7 @@ from consul_cluster.catalog.service_rules import service_errors, service_warning
 from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
+from consul_cluster.consul.name_owners import name_owners
 from consul_cluster.identity import PROJECT
 from consul_cluster.network.services import Services
 from consul_cluster.trust.authority import Authority
@@ -64,7 +66,8 @@ def create_registration(
     if not settings.register_pods:
         return
     namespaces, domain = settings.client_namespaces, settings.cluster_domain
-    refusals = validating_spec(namespaces, errors(naming, in_mesh), domain)
+    owners = name_owners(settings.service_logins, settings.external_services)
+    refusals = validating_spec(namespaces, errors(naming, in_mesh, owners), domain)
     denying = _create_policy(cluster, "errors", refusals, "Deny", opts)
     _create_policy(cluster, "warnings", validating_spec(namespaces, warnings(), domain), "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
@@ -81,11 +84,10 @@ def create_service_policies(cluster: Cluster, services: Services, opts: pulumi.R
     settings = cluster.settings
     if not settings.register_services or not settings.validate_services:
         return
-    refusals = service_spec(settings.client_namespaces, service_errors(cluster.naming, settings.service_logins))
-    denying = _create_policy(cluster, "service-errors", refusals, "Deny", opts)
-    _create_policy(
-        cluster, "service-warnings", service_spec(settings.client_namespaces, service_warnings()), "Warn", opts
-    )
+    spec = partial(service_spec, settings.client_namespaces, suffix=settings.service_namespace_suffix)
+    owners = name_owners(settings.service_logins, settings.external_services)
+    denying = _create_policy(cluster, "service-errors", spec(service_errors(cluster.naming, owners)), "Deny", opts)
+    _create_policy(cluster, "service-warnings", spec(service_warnings()), "Warn", opts)
     if pulumi.runtime.is_dry_run():
         known = pulumi.Output.all(denying, services.ui.metadata)
         known.apply(lambda metadata: _check_api(_NO_VALIDATING_POLICIES, *metadata))

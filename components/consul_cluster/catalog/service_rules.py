@@ -3,8 +3,7 @@
 scripts/instances.jq checks the same values, for Services that no policy has seen.
 """
 
-import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from consul_cluster.catalog.cel import (
     PREFIX,
@@ -16,6 +15,7 @@ from consul_cluster.catalog.cel import (
     text_errors,
     unknown_annotations,
 )
+from consul_cluster.consul.name_owners import Owners, external_names
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
@@ -40,19 +40,27 @@ CHANGES_INSTANCES = " || ".join(
 )
 """Whether a request creates a Service or changes what the rules read. Nothing else may be refused."""
 
-SERVICE_VARIABLES = {
-    "annotations": _OWN,
-    **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in _ANNOTATIONS},
-    "given": "variables.service.trim().lowerAscii()",
-    "registers": f"'{SERVICE}' in variables.annotations && variables.given != 'false'",
-    "name": "variables.given == 'true' ? object.metadata.name : variables.given",
-}
-"""The expressions that the rules use by name. Each may use those before it."""
+
+def service_variables(*, suffix: bool) -> dict[str, str]:
+    """Return the expressions that the rules use by name. Each may use those before it."""
+    own = "object.metadata.name" + (" + '-' + request.namespace" if suffix else "")
+    return {
+        "annotations": _OWN,
+        **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in _ANNOTATIONS},
+        "given": "variables.service.trim().lowerAscii()",
+        "registers": f"'{SERVICE}' in variables.annotations && variables.given != 'false'",
+        "name": f"variables.given == 'true' ? {own} : variables.given",
+    }
 
 
-def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation]:
-    """Yield the validations without which a Service could not be registered. `logins` are those of serviceLogins."""
+def service_errors(naming: Naming, owners: Owners) -> Iterator[Validation]:
+    """Yield the validations without which a Service could not be registered."""
     yield from text_errors(_ANNOTATIONS, _MOST_CHARACTERS)
+    yield annotation_rule(
+        "service",
+        "variables.given != 'true' || size(variables.name) <= 63",
+        "a shorter name than ' + variables.name + ', with at most 63 characters",
+    )
     yield annotation_rule(
         "service",
         f"{matches('variables.name', LABEL)} && !{matches('variables.name', naming.reserved_services)}",
@@ -62,10 +70,15 @@ def service_errors(naming: Naming, logins: Sequence[str]) -> Iterator[Validation
     yield annotation_rule(
         "service", f"!{matches('variables.given', 'yes|no|on|off|0|1')}", "true or false, unless the value is a name"
     )
-    owners, suffix = json.dumps([*logins]), "'/' + variables.name"
+    yield annotation_rule(
+        "service",
+        f"!(variables.name in {external_names(owners)})",
+        "another name than ' + variables.name + ', which the setting externalServices reserves",
+    )
+    logins = [f"{namespace}/{name}" for name, namespaces in owners.items() for namespace in namespaces]
     yield rule(
-        f"!variables.registers || request.namespace + {suffix} in {owners} "
-        f"|| !{owners}.exists(each, each.endsWith({suffix}))",
+        f"!variables.registers || request.namespace + '/' + variables.name in {logins} "
+        f"|| !(variables.name in {[*owners]})",
         f"'annotation {SERVICE} = ' + strings.quote(variables.service) + ' cannot be used: the setting serviceLogins "
         "reserves the name ' + variables.name + ' for another namespace. Write another name in the annotation'",
     )

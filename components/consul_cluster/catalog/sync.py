@@ -1,6 +1,7 @@
-"""The pod that registers Kubernetes' Services and external services: README.md beside this file, Services."""
+"""The pods that register Kubernetes' Services and external services: README.md beside this file, Services."""
 
 import json
+from typing import Any
 
 import pulumi
 
@@ -11,10 +12,13 @@ from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import SYNC_DIR
 from consul_cluster.catalog.sidecar import SCRIPTS, jq_program
 from consul_cluster.cluster import Cluster
+from consul_cluster.consul.acl_tokens import SYNC_GUARD
 from consul_cluster.consul.agent_config import servers_url
+from consul_cluster.consul.name_owners import MERGED_LOOKUP
 from consul_cluster.identity import SYNC
 from consul_cluster.jobs.script_job import Script, script_pod
 from consul_cluster.kubernetes.deployments import create_deployment
+from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR
 from consul_cluster.kubernetes.scripts import shell
@@ -24,7 +28,13 @@ from consul_cluster.settings import Settings
 from consul_cluster.settings.catalog_settings import host_and_port
 
 # For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
-_ROUND_SECONDS = 30
+_AUDIT_SECONDS = 25
+
+_TASKS = ("services", "endpointslices", "audit", "rounds")
+
+# Pods with different settings would undo each other's writes, so all old pods stop at once. The strategy Recreate
+# would also wait for a pod on a lost node.
+_ALL_AT_ONCE = {"type": "RollingUpdate", "rolling_update": {"max_surge": 0, "max_unavailable": "100%"}}
 
 _RULES = [
     {"api_groups": [group], "resources": [resource], "verbs": ["list", "watch"]}
@@ -34,8 +44,8 @@ _RULES = [
 
 def sync_command() -> list[str]:
     """Return the pod's command."""
-    programs = (jq_program("text.jq", "watched.jq"), jq_program("instances.jq"), jq_program("transactions.jq"))
-    return shell(SCRIPTS / "sync.sh", *programs)
+    programs = map(jq_program, ("instances.jq", "transactions.jq", "audit.jq"))
+    return shell(SCRIPTS / "sync.sh", jq_program("text.jq", "owners.jq"), *programs)
 
 
 def sync_environment(naming: Naming, settings: Settings) -> dict[str, str]:
@@ -48,15 +58,19 @@ def sync_environment(naming: Naming, settings: Settings) -> dict[str, str]:
     ]
     return {
         "NODE": naming.sync,
+        "GUARD": SYNC_GUARD,
         "NAMESPACES": " ".join(dict.fromkeys(settings.client_namespaces) if settings.register_services else ()),
         "EXTERNAL": json.dumps(external, separators=(",", ":")),
         "RESERVED_NAMES": naming.reserved_services,
-        "OWNERS": " ".join(settings.service_logins),
+        "OWNERS": " ".join([*settings.service_logins, *(f"/{name}" for name in settings.external_services)]),
+        "SUFFIX": json.dumps(settings.service_namespace_suffix),
+        "KEY_PATTERN": "[-a-z0-9]{1,63}[.][-a-z0-9]{1,63}",
+        "MERGED_LOOKUP": MERGED_LOOKUP,
     }
 
 
 def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
-    """Create the Deployment, if the settings ask for it. The update waits for its first round."""
+    """Create the Deployment, if the settings ask for it. The update waits until the catalog is up to date."""
     naming, settings, name = cluster.naming, cluster.settings, cluster.naming.sync
     if not settings.syncs:
         return
@@ -67,19 +81,33 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
     script = Script(
         sync_command(),
         sync_environment(naming, settings) | places | token_environment(acl),
-        _ROUND_SECONDS,
+        _AUDIT_SECONDS,
         volumes=[*token_volumes(acl, SYNC), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
         mounts=[*token_mounts(acl), {**TEMPORARY_MOUNT, "mount_path": SYNC_DIR}],
         calls_kubernetes=settings.register_services,
-        ready_file=f"{SYNC_DIR}/synced",
+        ready_files=[f"{SYNC_DIR}/{task}.ok" for task in _TASKS],
     )
+    labels = naming.workload_labels(name)
+    template: Any = script_pod(name, cluster, files, script, "Always")
+    # Unlike a required anti-affinity, this also lets both pods run in a cluster with one node.
+    template["spec"]["topology_spread_constraints"] = [
+        {
+            "max_skew": 1,
+            "topology_key": "kubernetes.io/hostname",
+            "when_unsatisfiable": "DoNotSchedule",
+            "node_taints_policy": "Honor",
+            "label_selector": {"match_labels": labels},
+            "match_label_keys": ["pod-template-hash"],
+        }
+    ]
     create_deployment(
         name,
         cluster.metadata(name),
-        script_pod(name, cluster, files, script, "Always"),
+        template,
         opts,
-        selector=naming.workload_labels(name),
+        selector=labels,
         annotations=waivers(settings) | LIVENESS_WAIVER | TOKEN_WAIVER,
-        # Two pods with different settings would undo each other's changes.
-        recreate=True,
+        replicas=2,
+        strategy=_ALL_AT_ONCE,
     )
+    create_workload_budget(name, cluster, opts)

@@ -32,6 +32,9 @@ RECOVERY = "recovery"
 GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
 
+SYNC_GUARD = "consul-cluster/sync"
+"""The entry of the key-value store by which the pods of the sync notice each other's writes."""
+
 _POLICY_PREFIX = "consul-cluster-"
 
 _READ = '"" { policy = "read" }\n'
@@ -128,7 +131,8 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
     if settings.syncs:
         services = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
-        yield Token(SYNC, agents, f'node "{naming.sync}" {{ policy = "write" }}\n{services}')
+        own = f'node "{naming.sync}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
+        yield Token(SYNC, agents, f"node_prefix {_READ}{own}{services}")
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

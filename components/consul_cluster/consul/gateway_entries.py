@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
+from consul_cluster.consul.service_entries import ServiceEntries
 from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings import Problem, Settings
@@ -11,10 +12,11 @@ from consul_cluster.settings.catalog_settings import host_and_port
 from consul_cluster.settings.gateway_settings import (
     TERMINATING_GATEWAY,
     GatewayListener,
+    GatewayRoute,
     LinkedService,
     gateway_service,
 )
-from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, PROXY_DEFAULTS, key_in, list_in, value_in
+from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, key_in, list_in, value_in
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -81,14 +83,16 @@ def _routes(gateway: str, listener: GatewayListener) -> Iterator[ConfigEntry]:
     if listener.service:
         yield {"Kind": "tcp-route", "Name": name, "Parents": [parent], "Services": [{"Name": listener.service}]}
     for host in dict.fromkeys(route.host for route in listener.routes):
-        rules = [
-            {"Matches": [{"Path": {"Match": "prefix", "Value": route.path}}], "Services": [{"Name": route.service}]}
-            for route in listener.routes
-            if route.host == host
-        ]
+        rules = [_rule(route) for route in listener.routes if route.host == host]
         own = f"{name}_{host.replace('.', '_').replace(':', '_')}".removesuffix("_")
         hosts = {"Hostnames": [host]} if host else {}
         yield {"Kind": "http-route", "Name": own, "Parents": [parent], "Rules": rules, **hosts}
+
+
+def _rule(route: GatewayRoute) -> dict[str, Any]:
+    rule = {"Matches": [{"Path": {"Match": "prefix", "Value": route.path}}], "Services": [{"Name": route.service}]}
+    timeout = {"Filters": {"TimeoutFilter": {"RequestTimeout": f"{route.timeout_seconds}s"}}}
+    return rule | (timeout if route.timeout_seconds else {})
 
 
 def routed_calls(settings: Settings) -> set[tuple[str, str]]:
@@ -103,7 +107,7 @@ def unusable_gateways(settings: Settings, running_image: str = "") -> Iterator[P
         *_missing(settings, running_image),
         *_listener_faults(settings),
         *_parent_faults(settings),
-        *_link_faults(settings),
+        *_ui_faults(settings),
     ):
         yield settings.problem(fault.field, fault.value, fault.reason, fault.path)._replace(allowed="")
 
@@ -123,6 +127,9 @@ def _missing(settings: Settings, running_image: str) -> Iterator[_Fault]:
         yield _Fault(
             "api_gateways", "", NOT_SHOWN, f"they need Consul {dotted(CERTIFICATE_FILES)}: upgrade image first"
         )
+    for name in (name for name in settings.gateway_pods if name not in settings.gateways):
+        reason = f"the stack has no such gateway; it has {', '.join(settings.gateways) or 'none'}"
+        yield _Fault("gateway_pods", as_path(name), NOT_SHOWN, reason)
     if address := settings.mesh_gateway_address:
         if not settings.exports:
             yield _Fault(
@@ -134,11 +141,12 @@ def _missing(settings: Settings, running_image: str) -> Iterator[_Fault]:
 
 
 def _listener_faults(settings: Settings) -> Iterator[_Fault]:
+    entries = ServiceEntries(settings.config_entries)
     for _, path, listener in settings.listeners():
         if listener.port == STATUS_PORT:
             yield _Fault("api_gateways", f"{path}.port", listener.port, "Envoy has its metrics there: use another port")
         for place, service in listener.targets():
-            if (found := _protocol_of(service, settings)) == _protocol(listener):
+            if (found := entries.protocol(service) or "tcp") == _protocol(listener):
                 continue
             entry = f"{{Kind: service-defaults, Name: {service}, Protocol: {_protocol(listener)}}}"
             remedy = {"http": "write routes for it", "tcp": "write it as the listener's service"}.get(found)
@@ -161,18 +169,12 @@ def _parent_faults(settings: Settings) -> Iterator[_Fault]:
                 yield _Fault("config_entries", f"[{index}].{key_in(entry, 'Parents')}", parent, reason)
 
 
-def _protocol_of(service: str, settings: Settings) -> str:
-    """Return the protocol that the stack's config entries give to a service."""
-    entries = {(entry["Kind"], entry["Name"]): entry for entry in settings.config_entries}
-    own = value_in(entries.get(("service-defaults", service)), "Protocol")
-    common = value_in(value_in(entries.get((PROXY_DEFAULTS, "global")), "Config"), "protocol")
-    return str(own or common or "tcp").lower()
-
-
-def _link_faults(settings: Settings) -> Iterator[_Fault]:
+def _ui_faults(settings: Settings) -> Iterator[_Fault]:
     # Any name or address may lead to an agent, but only at this port.
+    reason = f"port {HTTPS_PORT} has Consul's UI, to which no gateway may lead in production: use another"
+    if settings.production and settings.gateways and HTTPS_PORT in settings.tracing.ports:
+        yield _Fault("config_entries", "", NOT_SHOWN, f"{reason} in envoy_extra_static_clusters_json")
     for service in settings.terminating_gateway if settings.production else ():
         for index, address in enumerate(settings.external_services.get(service, ())):
             if host_and_port(address)[1] == HTTPS_PORT:
-                reason = f"port {HTTPS_PORT} has Consul's UI, to which no gateway may lead in production: use another"
                 yield _Fault("external_services", f"{as_path(service)}[{index}]", address, reason)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 from consul_cluster.consul.gateway_entries import ConfigEntry, gateway_entries, routed_calls
+from consul_cluster.consul.http_routes import with_route_defaults
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
@@ -53,7 +54,7 @@ class Mention(NamedTuple):
 
 def mesh_entries(settings: Settings) -> list[ConfigEntry]:
     """Return the stack's config entries with their mark, each kind after those on which it may depend."""
-    entries = [*settings.config_entries, *gateway_entries(settings)]
+    entries = [*with_route_defaults([*settings.config_entries, *gateway_entries(settings)], settings)]
     entries += [
         {"Kind": INTENTIONS, "Name": name, "Sources": [*map(_source, sorted(sources))]}
         for name, sources in settings.intentions.items()

@@ -16,6 +16,7 @@ from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     INITIAL_MANAGEMENT,
     LOGIN_DESCRIPTION,
+    SYNC_GUARD,
     login_methods,
     namespace_methods,
 )
@@ -81,9 +82,12 @@ def create_acl_job(
         "NAMESPACE_LOGINS": " ".join(namespace_methods(settings.login_namespaces)),
         "ACCESS_LOGINS": " ".join(login_methods(settings.access_logins)),
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
-        "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.login_services]),
+        "RESERVED_NAMES": "|".join(
+            [cluster.naming.reserved_services, *settings.login_services, *settings.external_services]
+        ),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         "SYNC_NODE": cluster.naming.sync,
+        "SYNC_GUARD": SYNC_GUARD,
         **entries_environment(settings, cluster.update.confirmed.get("image", "")),
     }
     programs = [

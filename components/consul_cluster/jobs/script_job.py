@@ -38,7 +38,7 @@ class Script:
     The script must stop waiting for the cluster, and fail with a message, after
     `timeout_seconds`, which it gets as $TIMEOUT. Kubernetes ends the Job after `minutes`. `resources` are by default
     those of a client. The init containers `before` run first. With `calls_kubernetes`, the pod has the token of its
-    ServiceAccount. With `ready_file`, it is ready while this file exists.
+    ServiceAccount. With `ready_files`, it is ready while all these files exist.
     """
 
     command: Sequence[str]
@@ -50,7 +50,7 @@ class Script:
     volumes: Sequence[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     mounts: Sequence[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
     calls_kubernetes: bool = False
-    ready_file: str = ""
+    ready_files: Sequence[str] = ()
 
 
 def run_of(job: Job) -> pulumi.Output[str]:
@@ -138,8 +138,8 @@ def script_pod(
         **script_container(settings.image, script.command, environment, script.resources or settings.client_resources),
         "volume_mounts": [TLS_MOUNT, *script.mounts],
     }
-    if script.ready_file:
-        container["readiness_probe"] = {"exec_": {"command": ["cat", script.ready_file]}, "timeout_seconds": 5}
+    if script.ready_files:
+        container["readiness_probe"] = {"exec_": {"command": ["cat", *script.ready_files]}, "timeout_seconds": 5}
     pod: PodSpecArgsDict = {
         **pod_spec(settings, name, [container], [tls_volume(files.server_secret), *script.volumes]),
         "restart_policy": restart_policy,

@@ -1,9 +1,10 @@
 """Deployments whose rollout an update waits for."""
 
 from collections.abc import Mapping
+from typing import Any
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import Deployment, DeploymentSpecArgsDict
+from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import PodTemplateSpecArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
@@ -18,12 +19,9 @@ def create_deployment(
     *,
     selector: Mapping[str, str],
     annotations: Mapping[str, str],
-    replicas: int = 1,
-    recreate: bool = False,
+    **fields: Any,
 ) -> Deployment:
-    """Create a Deployment. With `recreate`, its old pods end before the new ones start."""
-    spec: DeploymentSpecArgsDict = {"replicas": replicas, "selector": {"match_labels": selector}, "template": template}
-    if recreate:
-        spec["strategy"] = {"type": "Recreate"}
+    """Create a Deployment, by default with one pod. `fields` are further fields of its spec."""
+    spec: Any = {"replicas": 1, "selector": {"match_labels": selector}, "template": template, **fields}
     metadata = {**metadata, "annotations": {**annotations, **WAIT_FOR_ROLLOUT}}
     return Deployment(name, metadata=metadata, spec=spec, opts=opts)

@@ -1,4 +1,4 @@
-"""PodDisruptionBudgets: how many agents a node drain may evict at a time."""
+"""PodDisruptionBudgets: how many pods a node drain may evict at a time."""
 
 import pulumi
 from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
@@ -21,3 +21,18 @@ def create_disruption_budgets(cluster: Cluster, opts: pulumi.ResourceOptions) ->
             spec={"max_unavailable": 1, "selector": {"match_labels": naming.labels(component)}},
             opts=opts,
         )
+
+
+def create_workload_budget(name: str, cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
+    """Create the budget with which one pod of a Deployment may be unavailable."""
+    PodDisruptionBudget(
+        name,
+        metadata=cluster.metadata(name),
+        spec={
+            "max_unavailable": 1,
+            "selector": {"match_labels": cluster.naming.workload_labels(name)},
+            # All pods may be unready together, for example while Consul is down.
+            "unhealthy_pod_eviction_policy": "AlwaysAllow",
+        },
+        opts=opts,
+    )

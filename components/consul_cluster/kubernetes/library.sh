@@ -197,6 +197,10 @@ copy_keyring() {
     touch "$copied"
 }
 
+# Print an agent's options for the name servers in the file $CONSUL_RESOLV_CONF, if it is set. Without a recursor, the answer for an
+# instance with a host name has no address.
+recursor_options() { sed -n 's/^nameserver  */-recursor=/p' "${CONSUL_RESOLV_CONF:-/dev/null}"; }
+
 # `empty_agent IP PORT OPTION… &`: become an agent that keeps nothing, and serves only HTTP. It asks itself for its address family.
 empty_agent() {
     local ip="$1" port="$2"

@@ -2,6 +2,7 @@
 
 import json
 import math
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ from consul_cluster.kubernetes.scripts import without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
+from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
 
 STATUS_PORT_NAME = "envoy-status"
@@ -55,24 +57,26 @@ def mesh_sidecar(
     envoy_image: str = DEFAULT_ENVOY_IMAGE,
     envoy_resources: Resources = DEFAULT_ENVOY_RESOURCES,
     registration_resources: Resources = DEFAULT_REGISTRATION_RESOURCES,
+    proxy_config: Mapping[str, Any] | None = None,
 ) -> Sidecar:
     """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
 
-    The first four arguments are those of `registration_sidecar`. The others are like the settings of their names.
+    The first four arguments are those of `registration_sidecar`. `proxy_config` is the `Config` of proxy-defaults, for
+    tracing. The others are like the settings of their names.
     """
     plain = registration_sidecar(
         namespace=namespace, image=image, name=name, openshift=openshift, registration_resources=registration_resources
     )
     (register,) = plain.init_containers
     containers = [
-        _registration_container(register, Naming(name, namespace)),
+        _registration_container(register, Naming(name, namespace), tracing_in(proxy_config or {})),
         _envoy(register, envoy_image, envoy_resources),
     ]
     return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(MESH_LABELS))
 
 
-def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
-    """Return `mesh_sidecar` for the settings of a cluster."""
+def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = None) -> Sidecar:
+    """Return `mesh_sidecar` for the settings of a cluster, optionally with other resources for Envoy."""
     naming, settings = cluster.naming, cluster.settings
     return mesh_sidecar(
         namespace=naming.namespace,
@@ -80,23 +84,34 @@ def cluster_mesh_sidecar(cluster: Cluster) -> Sidecar:
         name=naming.name,
         openshift=settings.openshift,
         envoy_image=settings.envoy_image,
-        envoy_resources=settings.envoy_resources,
+        envoy_resources=envoy_resources or settings.envoy_resources,
         registration_resources=settings.registration_resources,
+        proxy_config=settings.proxy_config,
     )
 
 
-def envoy_bootstrap() -> dict[str, Any]:
+def envoy_bootstrap(tracing: Tracing) -> dict[str, Any]:
     """Return the template of the bootstrap of an application's Envoy."""
-    return yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text())
+    return with_tracing(yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text()), tracing)
 
 
-def envoy_command(role: str, bootstrap: dict[str, Any] | None = None) -> list[str]:
+def with_tracing(bootstrap: dict[str, Any], tracing: Tracing) -> dict[str, Any]:
+    """Return a bootstrap with the tracer and the clusters of its collectors."""
+    static = bootstrap["static_resources"]
+    # Consul gives the listeners of an API gateway no provider, so they use that of the bootstrap.
+    provider = tracing.listeners.get("provider")
+    tracer = tracing.tracer or (provider and {"http": provider})
+    clusters = {"static_resources": static | {"clusters": [*static["clusters"], *tracing.clusters]}}
+    return bootstrap | clusters | ({"tracing": tracer} if tracer else {})
+
+
+def envoy_command(role: str, bootstrap: dict[str, Any]) -> list[str]:
     """Return the command that registers a proxy and writes its files, with the role `mesh` or `gateway`."""
-    template = json.dumps(bootstrap or envoy_bootstrap(), separators=(",", ":"))
+    template = json.dumps(bootstrap, separators=(",", ":"))
     return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), template)
 
 
-def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
+def _registration_container(register: Any, naming: Naming, tracing: Tracing) -> ContainerArgsDict:
     """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
     environment = {
         "MESH_PORT": str(MESH_PORT),
@@ -105,7 +120,7 @@ def _registration_container(register: Any, naming: Naming) -> ContainerArgsDict:
         "CLIENT_HOST": naming.host(naming.clients),
     }
     return register | {
-        "command": envoy_command("mesh"),
+        "command": envoy_command("mesh", envoy_bootstrap(tracing)),
         "env": [*register["env"], *variables(environment)],
         "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["sh", "-c", _WAIT_FOR_BOOTSTRAP]}},
     }

@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from consul_cluster.consul.agent_config import MESH_PORT
 from consul_cluster.consul.gateway_entries import listener_name
 from consul_cluster.mesh.envoy import envoy_bootstrap
+from consul_cluster.mesh.tracing import gateway_sampling
 from consul_cluster.settings import Settings
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
 
@@ -33,9 +34,15 @@ _SERVES = {MESH_GATEWAY: _listens(MESH_PORT), TERMINATING_GATEWAY: _Expectation(
 
 def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     """Return the template of Envoy's bootstrap, in which /health and STARTED_PATH say whether the gateway serves."""
-    bootstrap = envoy_bootstrap()
+    bootstrap = envoy_bootstrap(settings.tracing)
+    # raise_limits.sh writes to the second layer.
+    layers: list[Any] = [
+        {"name": "gateway", "static_layer": gateway_sampling(settings.tracing)},
+        {"name": "admin", "admin_layer": {}},
+    ]
+    bootstrap["layered_runtime"]["layers"] += layers
     static = bootstrap["static_resources"]
-    (admin,) = (cluster for cluster in static["clusters"] if cluster["name"] == "admin")
+    admin = next(cluster for cluster in static["clusters"] if cluster["name"] == "admin")
     (status,) = (listener for listener in static["listeners"] if listener["name"] == "status")
     filters = status["filter_chains"][0]["filters"][0]["typed_config"]["http_filters"]
     expected = {"/health": [_SERVES.get(gateway, _HAS_A_LISTENER)], STARTED_PATH: [*_at_start(gateway, settings)]}

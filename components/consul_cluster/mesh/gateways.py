@@ -1,10 +1,10 @@
 """The Deployments of the gateways: into the mesh, out of it, and for peers. See README.md beside this file."""
 
+from pathlib import Path
 from typing import Any
 
 import pulumi
 from pulumi_kubernetes.core.v1 import PodAffinityTermArgsDict, PodSpecArgsDict, VolumeArgsDict
-from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
@@ -14,23 +14,44 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
+from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.deployments import create_deployment
+from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, variables
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
-
-_REPLICAS = 2
+from consul_cluster.settings import quantity
+from consul_cluster.settings.gateway_settings import (
+    DRAIN_SECONDS,
+    MESH_GATEWAY,
+    TERMINATING_GATEWAY,
+    GatewayPods,
+    gateway_service,
+)
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60
 
-# How long a stopping gateway goes on. Kubernetes kills it after 30 s.
-_DRAIN_SECONDS = 20
+# Kubernetes kills a gateway so long after the end of its drain.
+_STOP_SECONDS = 10
+
+# How long Kubernetes and Pulumi wait for a rollout by default.
+_ROLLOUT_SECONDS = 600
+
+# No old pod stops before a new one is available. A rollout has at most four such steps.
+_ROLLOUT = {"type": "RollingUpdate", "rolling_update": {"max_surge": "25%", "max_unavailable": 0}}
+_ROLLOUT_STEPS = 4
+
+# A gateway should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
+_CONNECTIONS_PER_MIB = 10
+_WITHOUT_LIMIT = 1_000_000
+
+_RAISE_LIMITS = Path(__file__).with_name("scripts") / "raise_limits.sh"
 
 # From then on, Envoy closes each HTTP connection after its next answer. It stays ready, and accepts new ones.
 _DRAIN = (
@@ -54,7 +75,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
     token = {GENERATION_META: str(settings.agent_keys[0])} if acl else {}
     annotations = scrape_annotations(settings) | token
     for gateway in settings.gateways:
-        name = naming.gateway(gateway)
+        name, size = naming.gateway(gateway), settings.gateway_pods.get(gateway, GatewayPods())
         labels = naming.workload_labels(name)
         pods = with_extra({"labels": labels | MESH_LABELS, "annotations": annotations}, settings.extra_metadata.pods)
         apart: PodAffinityTermArgsDict = {
@@ -62,25 +83,33 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
             "topology_key": "kubernetes.io/hostname",
         }
         spread = {"preferred_during_scheduling_ignored_during_execution": [{"weight": 100, "pod_affinity_term": apart}]}
-        spec: Any = {**_pod(gateway, cluster, acl), "affinity": {"pod_anti_affinity": spread}}
-        # Peers must not learn of an address that no load balancer has.
-        after = pulumi.ResourceOptions(depends_on=[services[gateway]] if gateway in services else [])
+        spec: Any = {**_pod(gateway, size, cluster, acl), "affinity": {"pod_anti_affinity": spread}}
+        limit = f"{_ROLLOUT_SECONDS + _ROLLOUT_STEPS * size.min_ready_seconds}s"
+        own = pulumi.ResourceOptions(
+            # Peers must not learn of an address that no load balancer has.
+            depends_on=[services[gateway]] if gateway in services else [],
+            # Without the field, Kubernetes would scale a running gateway down to one pod.
+            ignore_changes=["spec.replicas"] if size.autoscaled else [],
+            custom_timeouts=pulumi.CustomTimeouts(create=limit, update=limit),
+        )
         create_deployment(
             name,
             cluster.metadata(name),
             {"metadata": pods, "spec": spec},
-            pulumi.ResourceOptions.merge(opts, after),
+            pulumi.ResourceOptions.merge(opts, own),
             selector=labels,
-            annotations=gateway_waivers(settings),
-            replicas=_REPLICAS,
+            annotations=gateway_waivers(settings) | ({} if size.autoscaled else PATCH_FORCE),
+            replicas=size.replicas,
+            strategy=_ROLLOUT,
+            min_ready_seconds=size.min_ready_seconds or None,
+            progress_deadline_seconds=_ROLLOUT_SECONDS + size.min_ready_seconds,
         )
-        budget: Any = {"max_unavailable": 1, "selector": {"match_labels": labels}}
-        PodDisruptionBudget(name, metadata=cluster.metadata(name), spec=budget, opts=opts)
+        create_workload_budget(name, cluster, opts)
 
 
-def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
+def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     """Return the sidecars of a pod in the mesh as a pod of their own, with Envoy in the place of the application."""
-    settings, sidecar = cluster.settings, cluster_mesh_sidecar(cluster)
+    settings, sidecar = cluster.settings, cluster_mesh_sidecar(cluster, size.resources)
     containers: Any = sidecar.init_containers
     register, envoy = containers
     (run,) = envoy["volume_mounts"]
@@ -92,7 +121,10 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
         "env": [*(each for each in register["env"] if each["name"] in _SHARED), *variables(own)],
         "volume_mounts": [run, CONFIG_MOUNT, *token_mounts(acl)],
     }
-    register["lifecycle"]["pre_stop"]["exec_"]["command"][-1] += f"; {_DRAIN}"
+    hook = register["lifecycle"]["pre_stop"]["exec_"]["command"]
+    # Envoy learns of new instances only while it is registered. The callers of the other gateways follow the catalog.
+    delay = size.drain_seconds - DRAIN_SECONDS if gateway in settings.api_gateways else 0
+    hook[-1] = f"{_DRAIN}; sleep {delay}; {hook[-1]}" if delay else f"{hook[-1]}; {_DRAIN}"
     del envoy["restart_policy"], envoy["startup_probe"]["tcp_socket"]
     envoy["startup_probe"] |= {
         "http_get": {"path": STARTED_PATH, "port": STATUS_PORT},
@@ -102,7 +134,7 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
         # Its callers follow its health in Consul. An update must not wait for services that are not deployed yet.
         envoy["readiness_probe"]["http_get"]["path"] = STARTED_PATH
     envoy |= {
-        "lifecycle": sleep_before_stop(_DRAIN_SECONDS),
+        "lifecycle": sleep_before_stop(size.drain_seconds),
         "liveness_probe": {"http_get": {"path": _ALIVE_PATH, "port": STATUS_PORT}, "timeout_seconds": 5},
         "volume_mounts": [run, *({"name": name, "mount_path": path, "read_only": True} for name, path, _ in secrets)],
     }
@@ -118,7 +150,12 @@ def _pod(gateway: str, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
     pod: Any = pod_spec(settings, cluster.naming.gateway(gateway), [envoy], volumes)
     if any(listener.port < 1024 for listener in settings.listeners_of(gateway)):
         pod["security_context"] = {**pod["security_context"], "sysctls": [FIRST_UNPRIVILEGED_PORT]}
-    return pod | {"init_containers": [register]}
+    memory = (size.resources or settings.envoy_resources).limits.memory
+    most = int(quantity(memory) / 2**20) * _CONNECTIONS_PER_MIB if memory else _WITHOUT_LIMIT
+    limits = {key: register[key] for key in ("image", "restart_policy", "working_dir", "resources", "security_context")}
+    limits |= {"name": "limits", "command": shell(_RAISE_LIMITS, str(most)), "volume_mounts": [run]}
+    grace = size.drain_seconds + _STOP_SECONDS
+    return pod | {"init_containers": [register, limits], "termination_grace_period_seconds": grace}
 
 
 def _definition(gateway: str, cluster: Cluster) -> dict[str, str]:

@@ -9,6 +9,7 @@ from datetime import datetime
 from typing import Any
 
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
+from consul_cluster.consul.name_owners import MERGED_LOOKUP
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
 from consul_cluster.quorum import tolerated_losses
@@ -43,6 +44,7 @@ def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str,
     alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings), *_mesh_alerts(naming, settings)]
     alerts += _memory_alerts(naming, settings)
     alerts += (_peer_alert(naming, peer) for peer in settings.peers)
+    alerts += [_merged_name_alert(naming)] if settings.syncs else []
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 
@@ -242,11 +244,7 @@ def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
 def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
     servers = _selector(naming, naming.name)
     # jobs/scripts/watch_peers.sh makes these lookups. Consul's own metric is wrong: docs/adr/0042-peering.md.
-    # The Prometheus Operator has its own label `service`, and renames that of the metric.
-    lookups = " or ".join(
-        f'rate(consul_health_service_query{{{servers}, {label}="peer_{peer}_is_connected"}}[5m]) > 0'
-        for label in ("service", "exported_service")
-    )
+    lookups = _lookups(naming, f"peer_{peer}_is_connected")
     rule = _alert(
         naming,
         "ConsulPeerSilent",
@@ -258,6 +256,28 @@ def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
         page="docs/east-west/cluster-peering",
     )
     return rule | {"labels": rule["labels"] | {"peer": peer}}
+
+
+def _merged_name_alert(naming: Naming) -> dict[str, Any]:
+    return _alert(
+        naming,
+        "ConsulNameInSeveralNamespaces",
+        f"count({_lookups(naming, MERGED_LOOKUP)})",
+        minutes=5,
+        severity="warning",
+        summary="several namespaces register a service with the same name, so each gets calls for the others",
+        action="`consul-cluster status` names the service. Rename it, or list its owners in serviceLogins.",
+        page="commands/catalog/services",
+    )
+
+
+def _lookups(naming: Naming, service: str) -> str:
+    """Return an expression that has a value while somebody looks up a service."""
+    # The Prometheus Operator has its own label `service`, and renames that of the metric.
+    return " or ".join(
+        f'rate(consul_health_service_query{{{_selector(naming, naming.name)}, {label}="{service}"}}[5m]) > 0'
+        for label in ("service", "exported_service")
+    )
 
 
 def _has_clients(settings: Settings) -> bool:

@@ -185,10 +185,13 @@ def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connect
         yield remote, for_peers if peer.exports else [], tcp(MESH_PORT)
         yield [each for name in settings.api_gateways for each in pods[name]], remote, tcp(MESH_PORT)
     for name, gateway in settings.api_gateways.items():
-        yield _ANYBODY, pods[name], tcp(*(listener.port for listener in gateway.listeners))
+        visitors = in_addresses(gateway.trusted_proxies) or _ANYBODY
+        yield visitors, pods[name], tcp(*(listener.port for listener in gateway.listeners))
         yield pods[name], mesh + terminating, tcp(MESH_PORT)
     yield mesh, terminating, tcp(MESH_PORT)
     yield from ((terminating, *target) for target in _linked_targets(settings))
+    if ports := settings.tracing.ports:
+        yield [*chain(*pods.values())], _ANYBODY, tcp(*ports)
 
 
 def _linked_targets(settings: Settings) -> Iterator[tuple[Peers, Ports]]:

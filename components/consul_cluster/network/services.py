@@ -23,7 +23,7 @@ from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.naming import Naming
 from consul_cluster.settings import ObjectMetadata, Problem, Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, ApiGateway
 from consul_cluster.settings.kubernetes_syntax import is_ip
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
@@ -136,13 +136,7 @@ def create_gateway_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> d
 
 def _gateway_specs(settings: Settings) -> dict[str, ServiceSpecArgsDict]:
     """Return the spec of the Service of each gateway that has one, without a selector."""
-    specs: dict[str, ServiceSpecArgsDict] = {
-        name: {
-            "type": gateway.service_type,
-            "ports": [{"name": f"port-{each.port}", "port": each.port} for each in gateway.listeners],
-        }
-        for name, gateway in settings.api_gateways.items()
-    }
+    specs = {name: _api_gateway_spec(gateway) for name, gateway in settings.api_gateways.items()}
     if address := settings.mesh_gateway_address:
         callers = {each for peer in settings.peers.values() if peer.exports for each in peer.addresses}
         specs[MESH_GATEWAY] = {
@@ -153,6 +147,19 @@ def _gateway_specs(settings: Settings) -> dict[str, ServiceSpecArgsDict]:
         if is_ip(address):
             specs[MESH_GATEWAY]["load_balancer_ip"] = address
     return specs
+
+
+def _api_gateway_spec(gateway: ApiGateway) -> ServiceSpecArgsDict:
+    spec: ServiceSpecArgsDict = {
+        "type": gateway.service_type,
+        "ports": [{"name": f"port-{each.port}", "port": each.port} for each in gateway.listeners],
+    }
+    # Only Local keeps the caller's address. A load balancer finds the nodes that have a pod, but the caller of a node
+    # port may use any node.
+    needs_address = gateway.service_type == "LoadBalancer" or gateway.trusted_proxies
+    if gateway.service_type != "ClusterIP":
+        spec["external_traffic_policy"] = gateway.external_traffic_policy or ("Local" if needs_address else "Cluster")
+    return spec
 
 
 def dns_host(service: ServiceSpec) -> str:

@@ -93,11 +93,12 @@ class AccessSettings(Topic):
         distinct(),
         Setting(
             purpose="The Kubernetes ServiceAccounts of other projects whose pods may log in to Consul. They get a "
-            "token that may register the service with the name of the ServiceAccount",
+            "token that may register the service with the name of the ServiceAccount. Only the listed namespaces may "
+            "use this name, also for a Service",
             allowed="a list of NAMESPACE/SERVICEACCOUNT, such as shop/web: a namespace in clientNamespaces, and a name "
             "of lower-case letters, digits and -, at most 63, other than consul; no entry twice; empty if aclEnabled "
             "is false",
-            change=Change("in place, restarts no pod; removing an entry revokes the tokens that its pods have"),
+            change=Change("in place, restarts no agent; removing an entry revokes the tokens that its pods have"),
         ),
     ] = ()
     access_tokens: Annotated[

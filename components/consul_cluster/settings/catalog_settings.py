@@ -61,10 +61,19 @@ class CatalogSettings(Topic):
             change=IN_PLACE,
         ),
     ] = True
+    service_namespace_suffix: Annotated[
+        bool,
+        Setting(
+            purpose="Whether a Service is registered as `NAME-NAMESPACE`, unless its annotation gives it a name",
+            allowed="true or false; true only with registerServices",
+            change=Change("in place, restarts no agent; renames the services at once"),
+        ),
+    ] = False
     external_services: Annotated[
         ExternalServices,
         Setting(
-            purpose="Services outside Kubernetes, with the addresses of their instances. Nobody checks their health",
+            purpose="Services outside Kubernetes, with the addresses of their instances. Their names are reserved. "
+            "Nobody checks their health",
             allowed='a map from a service to a list of HOST:PORT, such as {"db": ["db.example.com:5432", '
             f'"10.1.0.5:5432", "[fd00::5]:5432"]}}; at most {_MOST_ADDRESSES} addresses, no loopback address; '
             "empty if aclEnabled is false",
@@ -75,10 +84,12 @@ class CatalogSettings(Topic):
 
     @property
     def syncs(self) -> bool:
-        """Return whether a pod registers Services or external services."""
+        """Return whether the sync registers Services or external services."""
         return self.register_services or bool(self.external_services)
 
     def _conflicts(self) -> Iterator[Conflict]:
+        if self.service_namespace_suffix and not self.register_services:
+            yield Conflict(["service_namespace_suffix"], "it applies only to Services: set registerServices to true")
         if (count := sum(map(len, self.external_services.values()))) > _MOST_ADDRESSES:
             yield Conflict(
                 ["external_services"], f"it has {count} addresses; at most {_MOST_ADDRESSES}", value=NOT_SHOWN

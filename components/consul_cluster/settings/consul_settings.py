@@ -49,7 +49,7 @@ class ConsulSettings(Topic):
         Addresses,
         Setting(
             purpose="The DNS servers that the agents ask for names outside Consul's domain",
-            allowed="a list of IP addresses",
+            allowed="a list of IP addresses; empty for Kubernetes' DNS",
             change=ROLLING_UPDATE,
         ),
     ] = ()

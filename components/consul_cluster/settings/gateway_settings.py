@@ -10,15 +10,18 @@ from pydantic import AfterValidator, BeforeValidator, model_validator
 from consul_cluster.settings.catalog_settings import ServiceName
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
 from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME, OBJECT_NAME_MAX_CHARACTERS, is_host_name, is_ip
-from consul_cluster.settings.network_settings import first_misfit
+from consul_cluster.settings.network_settings import AddressRanges, first_misfit
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
 from consul_cluster.settings.topic import Topic
-from consul_cluster.settings.value_types import Host, SettingsModel, Word, distinct, matching, only
+from consul_cluster.settings.value_types import Host, Resources, SettingsModel, Word, distinct, matching, only
 
 MESH_GATEWAY = "mesh"
 TERMINATING_GATEWAY = "terminating"
 """The names of the two gateways that a cluster has at most once. An API gateway has its key in `apiGateways`."""
+
+DRAIN_SECONDS = 20
+"""How long a stopping gateway serves by default."""
 
 # Each listener adds a health check to Envoy, and cloud load balancers limit their ports.
 _MOST_LISTENERS = 20
@@ -52,6 +55,10 @@ def _is_route_host(text: str) -> bool:
     return not text or is_host_name(re.sub(":[1-9][0-9]{0,4}$", "", text))
 
 
+def _between(least: int, most: int) -> AfterValidator:
+    return only(lambda number: least <= number <= most, f"a number from {least} to {most}")
+
+
 _RouteHost = Annotated[
     Host,
     only(_is_route_host, "a DNS name without *, such as shop.example.com or localhost:8080; or empty for all others"),
@@ -64,11 +71,15 @@ _Prefix = Annotated[
 
 
 class GatewayRoute(SettingsModel):
-    """The service that gets the HTTP requests for a host whose path begins with `path`."""
+    """The service that gets the HTTP requests for a host whose path begins with `path`.
+
+    If `timeout_seconds` is 0, the time-out is that of the service.
+    """
 
     service: ServiceName
     host: _RouteHost = ""
     path: _Prefix = "/"
+    timeout_seconds: Annotated[int, _between(0, 86400)] = 0
 
 
 class GatewayListener(SettingsModel):
@@ -102,7 +113,7 @@ class GatewayListener(SettingsModel):
 
 
 class ApiGateway(SettingsModel):
-    """The ports of an API gateway, and the type of its Service."""
+    """The ports of an API gateway, its Service, and the HTTP proxies in front of it."""
 
     listeners: Annotated[
         tuple[GatewayListener, ...],
@@ -110,6 +121,25 @@ class ApiGateway(SettingsModel):
         distinct("port"),
     ]
     service_type: Literal["ClusterIP", "NodePort", "LoadBalancer"] = "ClusterIP"
+    external_traffic_policy: Literal["Cluster", "Local"] | None = None
+    trusted_proxies: AddressRanges = ()
+
+    @model_validator(mode="after")
+    def _has_external_traffic(self) -> Self:
+        if self.external_traffic_policy and self.service_type == "ClusterIP":
+            reason = "it needs the serviceType NodePort or LoadBalancer"
+            raise Refusal(reason, path=".externalTrafficPolicy", value=self.external_traffic_policy)
+        return self
+
+
+class GatewayPods(SettingsModel):
+    """The number and the size of a gateway's pods, and how slowly a rollout replaces them."""
+
+    replicas: Annotated[int, _between(1, 1000)] = 2
+    autoscaled: bool = False
+    resources: Resources | None = None
+    min_ready_seconds: Annotated[int, _between(0, 3600)] = 0
+    drain_seconds: Annotated[int, _between(DRAIN_SECONDS, 3600)] = DRAIN_SECONDS
 
 
 class LinkedService(SettingsModel):
@@ -134,6 +164,7 @@ _Name = Annotated[
 ]
 ApiGateways = dict[_Name, ApiGateway]
 LinkedServices = Annotated[dict[ServiceName, LinkedService], BeforeValidator(_as_links)]
+PodsByGateway = dict[Word, GatewayPods]
 PublicAddress = Annotated[Host, AfterValidator(_public_address)]
 
 
@@ -144,9 +175,10 @@ class GatewaySettings(Topic):
         ApiGateways,
         Setting(
             purpose="The gateways that route calls from outside into the mesh. Each gets the intentions for its routes",
-            allowed=f"a map from names to {{listeners, serviceType}}, with 1 to {_MOST_LISTENERS} listeners: "
-            "{port, routes, tlsSecret} for HTTP, with routes {host, path, service}; or {port, service, tlsSecret} for "
-            "TCP. serviceType is ClusterIP, NodePort or LoadBalancer. Needs meshNamespaces, and Consul 1.19",
+            allowed="a map from names to {listeners, serviceType, externalTrafficPolicy, trustedProxies}, with 1 to "
+            f"{_MOST_LISTENERS} listeners: {{port, routes, tlsSecret}} for HTTP, with routes {{host, path, service, "
+            "timeoutSeconds}; or {port, service, tlsSecret} for TCP. serviceType is ClusterIP, NodePort or "
+            "LoadBalancer. Needs meshNamespaces, and Consul 1.19",
             change=Change("in place, restarts no agent; a change of ports or Secrets replaces the gateway's pods"),
             secret=False,
         ),
@@ -171,6 +203,16 @@ class GatewaySettings(Topic):
             secret=False,
         ),
     ] = ""
+    gateway_pods: Annotated[
+        PodsByGateway,
+        Setting(
+            purpose="The number and the size of each gateway's pods, and how slowly a rollout replaces them",
+            allowed=f"a map from {TERMINATING_GATEWAY}, {MESH_GATEWAY} or a name in apiGateways to {{replicas, "
+            "autoscaled, resources, minReadySeconds, drainSeconds}",
+            change=Change("in place, restarts no agent; resources and drainSeconds replace the gateway's pods"),
+            secret=False,
+        ),
+    ] = {}
 
     def listeners(self) -> Iterator[tuple[str, str, GatewayListener]]:
         """Yield each listener of the API gateways, after the name of its gateway and its place in the setting."""

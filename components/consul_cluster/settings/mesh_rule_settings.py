@@ -7,6 +7,7 @@ from typing import Annotated, Any, cast
 
 from pydantic import AfterValidator
 
+from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
@@ -72,8 +73,14 @@ def _entry(written: dict[str, Any]) -> dict[str, Any]:
         if not isinstance(value_in(written, key) or {}, dict):
             raise Refusal("it must be a map", path=as_path(key_in(written, key)), value=NOT_SHOWN)
     kind = _kind(written)
+    if kind == PROXY_DEFAULTS:
+        tracing_in(_config(written))
     others = {key: value for key, value in written.items() if _letters(key) not in ("kind", "name")}
     return {"Kind": kind, "Name": _name(written, kind), **others}
+
+
+def _config(entry: object) -> dict[str, Any]:
+    return cast("dict[str, Any]", config) if isinstance(config := value_in(entry, "Config"), dict) else {}
 
 
 def _kind(entry: Mapping[str, Any]) -> str:
@@ -133,7 +140,9 @@ class MeshRuleSettings(Topic):
             purpose="Consul's config entries, such as service defaults, resolvers, splitters and routers",
             allowed="a list of config entries as in Consul's documentation, each with Kind and Name; no secrets; "
             "empty if aclEnabled is false; before an update writes one, Consul validates all",
-            change=Change("in place, restarts no pod; removing an entry deletes it in Consul"),
+            change=Change(
+                "in place; only tracing replaces pods, those of gateways; removing an entry deletes it in Consul"
+            ),
         ),
     ] = ()
     mesh_access_logs: Annotated[
@@ -144,6 +153,16 @@ class MeshRuleSettings(Topic):
             change=Change("in place, restarts no pod"),
         ),
     ] = False
+
+    @property
+    def proxy_config(self) -> dict[str, Any]:
+        """Return the `Config` of the entry proxy-defaults; empty if there is none."""
+        return _config(next((entry for entry in self.config_entries if entry["Kind"] == PROXY_DEFAULTS), None))
+
+    @property
+    def tracing(self) -> Tracing:
+        """Return how Envoys trace requests."""
+        return tracing_in(self.proxy_config)
 
     def _conflicts(self) -> Iterator[Conflict]:
         for index, entry in enumerate(self.config_entries):

@@ -50,9 +50,12 @@ def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, con
             ("port", value)
             for value in ("", "0", "65536", "080", "80\u00a0", "http", "80,81", "a=80,a=81", "a=80,b=80", "A=1")
         ),
-        *(("check", value) for value in ("health", ":admin/a", "tcp/health", "http://web/health", ":0/a", "/a b")),
+        *(
+            ("check", value)
+            for value in ("health", ":admin/a", "tcp/health", "http://web/health", ":0/a", "/a b", "/a%zz")
+        ),
         *(("tags", value) for value in ("[a, b]", "- a\n- b\n", "a\f, b")),
-        *(("meta", value) for value in ("team", "team: shop\n", "a.b=c", "consul-a=b")),
+        *(("meta", value) for value in ("team", "team: shop\n", "a.b=c", "consul-a=b", "a=1, a =2")),
     ],
 )
 def test_a_bad_value_is_refused_with_its_name(apps: Consul, key: str, value: str) -> None:
@@ -66,6 +69,13 @@ def test_the_author_of_a_workload_sees_the_message(apps: Consul, kind: str) -> N
     assert "consul-cluster/port" in tried(apps, workload(kind, application("app", port="http")))
     assert "serviceAccountName = default cannot" in tried(apps, workload(kind, application("default", port="80")))
     assert tried(apps, workload(kind, application("app", port=" 80\n"))).endswith("created (server dry run)\n")
+
+
+def test_the_longest_meta_is_checked(apps: Consul) -> None:
+    """A check that costs too much would be ignored."""
+    most = ",".join(f"{'k' * 120}{number}={'v' * 350}" for number in range(61))
+    assert "created" in tried(apps, application("app", port="80", meta=f"{most},a=1", check="/a%20b?c=100%"))
+    assert "cannot be used" in tried(apps, application("app", port="80", meta=f"{most},{'k' * 120}60=1"))
 
 
 def test_likely_mistakes_get_a_warning(apps: Consul) -> None:

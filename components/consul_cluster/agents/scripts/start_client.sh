@@ -4,6 +4,7 @@
 #   JOIN_URL  makes the agent join the servers
 #   POD_NAME  the client's name in the catalog
 #   KEYRING, AGENT_KEYRING  the gossip keys; the latter is in the agent's data directory
+#   CONSUL_RESOLV_CONF  the file with the recursors, unless the configuration has them
 #   $@  the agent's arguments
 set -u
 . library.sh
@@ -54,7 +55,8 @@ main() {
     wait_for_sidecars
     forget_sidecars
     stay_joined &
-    copy_keyring && exec consul agent "$@"
+    # shellcheck disable=SC2046 # A list of words.
+    copy_keyring && exec consul agent "$@" $(recursor_options)
 }
 
 main "$@"

@@ -4,6 +4,7 @@
 #   CONSUL_STAND_IN_IP, CONSUL_STAND_IN_ADDR  where the stand-in listens, and where the agent finds it
 #   FORMED_FILE, VOTER_FILE  exist if the cluster was healthy once, and if this server has data
 #   KEYRING, AGENT_KEYRING  the gossip keys
+#   CONSUL_RESOLV_CONF  the file with the recursors, unless the configuration has them
 #   $@  the agent's arguments
 set -u
 . library.sh
@@ -58,7 +59,8 @@ main() {
 docs/operations/recover.md, Replace a lost node." may_start
     copy_keyring || return
     start_stand_in
-    CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" &
+    # shellcheck disable=SC2046 # A list of words.
+    CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" $(recursor_options) &
     agent=$!
     # A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
     trap '! as_manager leads 1 || as_manager transfer_leadership; stop_agent "$agent" & stopping=yes' TERM INT

@@ -1,4 +1,4 @@
-# Print the instances of the annotated Services, and the problems of those that cannot be registered: docs/services.md.
+# Print for each key its instances, or the problem that keeps its Service from being registered: docs/services.md.
 # The inputs are lists of Services and of EndpointSlices. sync.sh describes the variables.
 
 def annotation($name): .metadata.annotations["consul-cluster/" + $name] // "" | trimmed;
@@ -6,11 +6,15 @@ def annotation($name): .metadata.annotations["consul-cluster/" + $name] // "" | 
 def refuse($name; $allowed):
     error("annotation consul-cluster/\($name) = \(annotation($name)[:200] | tojson) cannot be used; allowed: \($allowed)");
 
-def name: (annotation("service") | ascii_downcase) as $given | (if $given == "true" then .metadata.name else $given end) as $name
-    | if $name | test("\\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\\z") | not
+def own_name: .metadata | if env.SUFFIX == "true" then "\(.name)-\(.namespace)" else .name end;
+
+def name: (annotation("service") | ascii_downcase) as $given | (if $given == "true" then own_name else $given end) as $name
+    | if $given == "true" and ($name | length) > 63 then refuse("service"; "a shorter name than \($name), with at most 63 characters")
+      elif $name | test("\\A[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?\\z") | not
       then refuse("service"; "true, false, or a name of at most 63 letters, digits and -")
       elif $given | IN("yes", "no", "on", "off", "0", "1") then refuse("service"; "true or false, unless the value is a name")
       elif $name | test("\\A(\(env.RESERVED_NAMES))\\z") then refuse("service"; "another name than \($name), which Consul uses")
+      elif $name | owners == [] then refuse("service"; "another name than \($name), which the setting externalServices reserves")
       elif .metadata.namespace as $namespace | $name | may_be_used_in($namespace) | not
       then refuse("service"; "another name than \($name), which the setting serviceLogins reserves for another namespace")
       else $name end;
@@ -28,11 +32,11 @@ def short($name): annotation($name) as $text
 
 # Consul allows 64 pairs (validateMetadata in agent/structs/structs.go), and this program adds four.
 def meta: (short("meta") | items) as $pairs
-    | if ($pairs | length) <= 60
+    | if ($pairs | length) <= 60 and ($pairs | map(pair("=").key) | unique | length) == ($pairs | length)
         and all($pairs[]; test("\\A(?!consul-)[a-zA-Z0-9_-]{1,128} *=") and (pair("=").value | utf8bytelength) <= 512)
       then $pairs | map(pair("=")) | from_entries
-      else refuse("meta"; "at most 60 pairs such as version=2, team=shop. A key has letters, digits, _ and -, and does not begin with "
-          + "consul-. A value has at most 512 bytes") end;
+      else refuse("meta"; "at most 60 pairs such as version=2, team=shop. A key appears once, has letters, digits, _ and -, and does not "
+          + "begin with consul-. A value has at most 512 bytes") end;
 
 # While Kubernetes moves an endpoint, two slices may have it. A Service with two address families has slices for each.
 def endpoints($slices; $port): (.spec.ipFamilies[0] // "IPv4") as $family
@@ -58,8 +62,8 @@ def instances($slices): .metadata as $own | {
 } as $common | targets($slices) | $common + {ID: "\($own.namespace).\($own.name).\(.key)", Address, Port, ready}
     + {Meta: ($common.Meta + ({"pod-name": (.pod | values)} // {}))};
 
-[inputs] | (map(select(.kind == "EndpointSliceList").items[]) | group_by(.metadata | [.namespace, .labels["kubernetes.io/service-name"]])
-    | map({key: (.[0].metadata | "\(.namespace)/\(.labels["kubernetes.io/service-name"])"), value: .}) | from_entries) as $slices
-| [.[] | select(.kind == "ServiceList").items[] | select(is_registered) | "\(.metadata.namespace)/\(.metadata.name)" as $key
-    | try {instances: [instances($slices[$key] // [])]} catch {problems: {($key): .}}]
-| {instances: (map(.instances // [] | .[]) + (env.EXTERNAL | fromjson)), problems: (map(.problems) | add // {})}
+[inputs]
+| (map(select(.kind == "EndpointSliceList").items[]) | group_by(slice_key) | by(.[0] | slice_key)) as $slices
+| map(select(.kind == "ServiceList").items[] | select(is_registered)) | by(service_key)
+| with_entries(.key as $key | {$key, value: (.value | try {instances: [instances($slices[$key] // [])]} catch {problem: .})})
+| .external = {instances: (env.EXTERNAL | fromjson)}

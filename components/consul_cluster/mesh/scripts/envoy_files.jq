@@ -30,9 +30,11 @@ def health_check($host): {
       elif .kind == "grpc" then {grpc_health_check: {service_name: .path[1:]}}
       else {http_health_check: request($host)} end;
 
+# As a client, Envoy offers at most TLS 1.2 by default.
 def protocol:
     if .kind == "https" then
-        {transport_socket: {name: "tls", typed_config: ({} | typed("extensions.transport_sockets.tls.v3.UpstreamTlsContext"))}}
+        {transport_socket: {name: "tls", typed_config: ({common_tls_context: {tls_params: {tls_maximum_protocol_version: "TLSv1_3"}}}
+            | typed("extensions.transport_sockets.tls.v3.UpstreamTlsContext"))}}
     elif .kind == "grpc" then {typed_extension_protocol_options: {"envoy.extensions.upstreams.http.v3.HttpProtocolOptions":
         ({explicit_http_config: {http2_protocol_options: {}}} | typed("extensions.upstreams.http.v3.HttpProtocolOptions"))}}
     else {} end;

@@ -1,16 +1,20 @@
 """Ask Kubernetes, Consul and a pod's Envoy what they know about the pod."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 from urllib.parse import quote
 
 from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
+from consul_cluster.consul.gateway_warnings import wrong_host
+from consul_cluster.consul.service_entries import ServiceEntries
 from consul_cluster.identity import ENVOY
+from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.settings.mesh_rule_settings import PROXY_DEFAULTS, SERVICE_KINDS
 
 Json = Mapping[str, Any]
 
@@ -23,7 +27,8 @@ class Upstream:
 
     `targets` are where Consul sends its calls, after routers, splitters and resolvers. `intentions` has for each of
     their services the intention that applies to the pod, or None. `instances` and `proxies` count the healthy ones.
-    `envoy_clusters` is what the pod's Envoy knows; None if it does not answer.
+    `envoy_clusters` is what the pod's Envoy knows; None if it does not answer. `namespaces` are those of its instances.
+    `host_problem` says why the terminating gateway may send it a wrong Host, and what to do.
     """
 
     name: str
@@ -32,6 +37,8 @@ class Upstream:
     instances: int
     proxies: int
     envoy_clusters: Sequence[Json] | None
+    namespaces: Collection[str] = ()
+    host_problem: tuple[str, str] | None = None
 
 
 @dataclass(frozen=True)
@@ -40,7 +47,8 @@ class Facts:
 
     `settings` are those of the stack. `sidecar` is the name of the container that registers the pod with this cluster,
     and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
-    /v1/health/service for the pod: more than one while it moves to another client.
+    /v1/health/service for the pod: more than one while it moves to another client. `namespaces` are those of all
+    instances of its service.
     """
 
     settings: Json
@@ -51,6 +59,7 @@ class Facts:
     logins: Sequence[str]
     entries: Sequence[Json]
     upstream: Upstream | None
+    namespaces: Collection[str] = ()
 
 
 def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
@@ -73,10 +82,11 @@ def gather(server: Server, settings: Json, namespace: str, name: str, upstream: 
         service = logins[0] if logins else pod["spec"]["serviceAccountName"]
         own = quote(f'Service.ID == "{name}-{pod["metadata"]["uid"].partition("-")[0]}"')
         entries = server.call(f"health/service/{service}?stale&filter={own}")
-        called = upstream_of(server, service, upstream, clusters) if upstream else None
+        called = upstream_of(server, settings, service, upstream, clusters) if upstream else None
+        namespaces = namespaces_of(server, service)
     except OperationError as error:
         raise OperationError(f"Consul does not answer: run consul-cluster status. {error}") from None
-    return Facts(settings, pod, sidecar, log, service, logins, entries, called)
+    return Facts(settings, pod, sidecar, log, service, logins, entries, called, namespaces)
 
 
 def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:
@@ -106,13 +116,24 @@ def _logins(server: Server, namespace: str, pod: str) -> list[str]:
     return json.loads(server.run(script, server.url("acl/tokens?stale"), f"{namespace}_", pod, program))
 
 
-def upstream_of(server: Server, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
+def upstream_of(server: Server, settings: Json, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
     """Return what is known about the calls of the service `source` to the service `name`."""
     targets = [*server.call(f"discovery-chain/{name}?stale")["Chain"]["Targets"].values()]
     services = sorted({target["Service"] for target in targets if not target.get("Peer")})
     intentions = {service: _intention(server, source, service) for service in services}
     instances, proxies = (len(server.call(f"health/{kind}/{name}?stale&passing")) for kind in ("service", "connect"))
-    return Upstream(name, targets, intentions, instances, proxies, clusters)
+    problem = None
+    if (link := settings.get("terminatingGateway", {}).get(name)) is not None:
+        addresses = settings.get("externalServices", {}).get(name, ())
+        problem = wrong_host(name, addresses, live_entries(server), tls=bool(link.get("caSecret")))
+    return Upstream(name, targets, intentions, instances, proxies, clusters, namespaces_of(server, name), problem)
+
+
+def live_entries(server: Server) -> ServiceEntries:
+    """Return the config entries that describe services in Consul, also those that the stack has not written."""
+    paths = [f"config/{kind}?stale" for kind in (PROXY_DEFAULTS, *SERVICE_KINDS)]
+    answers = server.prefetch(*paths)
+    return ServiceEntries(entry for path in paths for entry in answers.call(path))
 
 
 def _intention(server: Server, source: str, destination: str) -> Json | None:

@@ -1,7 +1,7 @@
 """The steps from a pod's annotation to a call that arrives, each judged from the facts. Pure."""
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, UPSTREAMS
@@ -10,6 +10,7 @@ from consul_cluster.consul.agent_config import HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY
 from consul_cluster.kubernetes.pod_state import ENDING, pod_state
 from consul_cluster.operations.explain.facts import Facts, Json, Upstream, init_containers
+from consul_cluster.operations.merged_names import judge_name
 
 _REPLACE = "replace the pod, for example with kubectl rollout restart"
 
@@ -62,6 +63,21 @@ def _steps(facts: Facts) -> Iterator[Finding]:
             yield Finding("endpoints", *endpoints_step(facts.pod, upstream))
         else:
             yield Finding("upstream", *_outside_mesh(facts, upstream))
+        yield from destination_steps(upstream, facts.settings)
+    yield from name_step(facts.service, facts.namespaces, facts.settings)
+
+
+def destination_steps(upstream: Upstream, settings: Json) -> Iterator[Finding]:
+    """Yield why calls that arrive may still get a wrong answer."""
+    if upstream.host_problem:
+        yield Finding("host", *upstream.host_problem)
+    yield from name_step(upstream.name, upstream.namespaces, settings)
+
+
+def name_step(service: str, namespaces: Collection[str], settings: Json) -> Iterator[Finding]:
+    """Yield a finding if a service has instances in several namespaces."""
+    if len(namespaces) > 1:
+        yield Finding("name", *judge_name(service, namespaces, settings))
 
 
 def _annotations(pod: Json) -> Json:

@@ -5,15 +5,17 @@ from urllib.parse import quote
 
 from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.pod_layout import container_name
+from consul_cluster.consul.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
-from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, upstream_of
-from consul_cluster.operations.explain.findings import Finding, endpoints_step, intention_step, logs
+from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, live_entries, upstream_of
+from consul_cluster.operations.explain.findings import Finding, destination_steps, endpoints_step, intention_step, logs
 from consul_cluster.operations.gateway_routes import refusal, routes_of, services_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
+from consul_cluster.settings.mesh_rule_settings import value_in
 
 
 def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: str | None) -> Iterator[Finding]:
@@ -24,8 +26,9 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
         raise OperationError(f"The stack has no gateway {own}; it has {known or 'none'}")
     pods = server.objects("pods", selector(naming.workload_labels(naming.gateway(gateway))))
     pods = [pod for pod in pods if pod_state(pod) != ENDING]
-    if is_api := gateway not in (MESH_GATEWAY, TERMINATING_GATEWAY):
-        routes = routes_of(server, own)
+    is_api = gateway not in (MESH_GATEWAY, TERMINATING_GATEWAY)
+    routes = routes_of(server, own) if is_api else []
+    if is_api:
         yield Finding("routes", *_routes(routes, only))
         services = [service for route in routes for service in services_of(route)]
     else:
@@ -33,9 +36,9 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     yield Finding("pods", *_pods(server, pods))
     if only and only not in services and gateway != MESH_GATEWAY:
         yield Finding("upstream", f"{own} has no route to {only}", "Add it to the gateway's setting: docs/gateways.md")
-    clusters = envoy_clusters(server, pods[0])
+    clusters, entries = envoy_clusters(server, pods[0]), live_entries(server)
     for service in [only] if only else sorted(set(services)):
-        upstream = upstream_of(server, own, service, clusters)
+        upstream = upstream_of(server, settings, own, service, clusters)
         if is_api:
             if upstream.instances and not upstream.proxies:
                 remedy = f"Add the annotation {MESH} to its pods, or add it to the setting terminatingGateway"
@@ -46,6 +49,32 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
         yield Finding("endpoints", *endpoints_step(pods[0], upstream))
         if gateway == TERMINATING_GATEWAY and settings["terminatingGateway"][service].get("caSecret"):
             yield Finding("tls", *_verified(server, pods, service))
+        rules = [rule for route in routes for rule in route.get("Rules") or () if service in services_of(rule)]
+        if rules:
+            yield from _router_step(service, entries)
+            count = _count(server, pods, f"[.~]{service}[.]default[.].*[.]upstream_rq_timeout$")
+            yield Finding("time-out", *timeout_step(service, rules, entries, count))
+        yield from destination_steps(upstream, settings)
+
+
+def _router_step(service: str, entries: ServiceEntries) -> Iterator[Finding]:
+    if entries.needs_splitter(service):
+        text = f"the gateway answers 503, because Consul misses the resolver of {service} behind its service-router"
+        yield Finding("router", text, "Declare both entries in configEntries: docs/gateways.md, Routers")
+    elif entries.has_router(service):
+        yield Finding("router", f"the service-router of {service} does not apply here: docs/gateways.md, Routers")
+
+
+def timeout_step(service: str, rules: Sequence[Json], entries: ServiceEntries, count: int) -> tuple[str, str]:
+    """Return the text and the remedy for the time-outs of a service's routes. `count` requests have timed out. Pure."""
+    given = [seconds_of(value_in(rule["Filters"].get("TimeoutFilter"), "RequestTimeout")) for rule in rules]
+    shortest, allowed = min(each or DEFAULT_SECONDS for each in given), entries.timeout(service) or DEFAULT_SECONDS
+    text = f"the time-out for {service} is {in_words(shortest)}; {count} requests have exceeded it in the running pods"
+    # A short time-out that somebody has chosen is a fault only if it ends requests.
+    if shortest < allowed and (count or not all(given)):
+        remedy = "Set timeoutSeconds of the route, or its TimeoutFilter, and run pulumi up: docs/gateways.md"
+        return f"{text}. In the mesh, it is {in_words(allowed)}", remedy
+    return text, ""
 
 
 def _routes(routes: Sequence[Json], only: str | None) -> tuple[str, str]:
@@ -71,10 +100,14 @@ def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
     return f"all {len(pods)} pods are ready", ""
 
 
+def _count(server: Server, pods: Sequence[Json], pattern: str) -> int:
+    """Return the sum of Envoy's counters whose names match, in all pods."""
+    answers = (ask_envoy(server, pod, f"stats?format=json&filter={quote(pattern)}") or {} for pod in pods)
+    return sum(each.get("value", 0) for answer in answers for each in answer.get("stats", ()))
+
+
 def _verified(server: Server, pods: Sequence[Json], service: str) -> tuple[str, str]:
-    query = f"stats?format=json&filter={quote(f'^cluster[.]{service}[.].*[.]ssl[.]fail_verify_')}"
-    counters = [each for pod in pods for each in (ask_envoy(server, pod, query) or {}).get("stats", ())]
-    if failures := sum(each.get("value", 0) for each in counters):
+    if failures := _count(server, pods, f"^cluster[.]{service}[.].*[.]ssl[.]fail_verify_"):
         restart = f"kubectl -n {server.naming.namespace} rollout restart deployment/"
         remedy = f"Check serverName and caSecret, and then run {restart}{server.naming.gateway(TERMINATING_GATEWAY)}"
         return f"the running pods have rejected the certificate of {service} {failures} times", remedy

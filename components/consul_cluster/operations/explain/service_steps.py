@@ -1,13 +1,14 @@
 """The steps from a Service's annotation to its instances in the catalog."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
 from consul_cluster.catalog.pod_layout import PROBLEMS_FILE
 from consul_cluster.catalog.service_rules import SERVICE
 from consul_cluster.operations.explain.facts import Json
-from consul_cluster.operations.explain.findings import Finding
+from consul_cluster.operations.explain.findings import Finding, name_step
+from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
 
@@ -19,11 +20,15 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
         raise OperationError(f"There is no Service {namespace}/{name}. List them: kubectl -n {namespace} get services")
     yield Finding("annotation", *_annotation(json.loads(found)))
     yield Finding("sync", *_sync(server, settings, namespace, name))
-    yield Finding("instances", *_instances(server, namespace, name))
+    own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
+    checks = server.call(f"health/node/{server.naming.sync}?stale&filter={own}")
+    yield Finding("instances", *_instances(checks, namespace, name))
+    service = checks[0]["ServiceName"]
+    yield from name_step(service, namespaces_of(server, service), settings)
 
 
 def service_problems(server: Server) -> dict[str, str]:
-    """Return why Services cannot be registered, by NAMESPACE/NAME. Raises OperationError if the pod does not run."""
+    """Return why Services cannot be registered, by NAMESPACE/NAME. Raises OperationError if no pod runs."""
     said = server.kubectl("exec", f"deployment/{server.naming.sync}", "--", "cat", PROBLEMS_FILE)
     return dict(line.split(": ", 1) for line in said.splitlines())
 
@@ -48,9 +53,7 @@ def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[st
     return f"{sync} follows the Service", ""
 
 
-def _instances(server: Server, namespace: str, name: str) -> tuple[str, str]:
-    own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
-    checks = server.call(f"health/node/{server.naming.sync}?stale&filter={own}")
+def _instances(checks: Sequence[Json], namespace: str, name: str) -> tuple[str, str]:
     slices = f"kubectl -n {namespace} get endpointslices --selector kubernetes.io/service-name={name}"
     if not checks:
         return "the catalog has none", f"Check the selector and the ports, or the load balancer's address: {slices}"

@@ -18,6 +18,7 @@ from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.explain.service_steps import service_problems
 from consul_cluster.operations.gateway_routes import refusal, routes_of
+from consul_cluster.operations.merged_names import merged_names, name_paths
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
 from consul_cluster.operations.status.last_update import update_problem
@@ -166,7 +167,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     raft_peers = pool.submit(_raft_peers, server)
     tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
     peerings = peerings_of(server) if cluster.peers else None
-    workload_problems += [*_refused_routes(server, cluster), *_refused_services(server, cluster)]
+    workload_problems += [*_refused_routes(server, cluster), *_service_problems(server, cluster)]
     unready = voters.result()
     if unready is None:
         unready = ["The pre-flight check's look at the servers did not end: look again"]
@@ -193,6 +194,7 @@ def _paths(cluster: RecordedCluster) -> Iterator[str]:
         yield from ("acl/tokens", "acl/token/self", "acl/auth-methods")
     if cluster.settings.get("apiGateways"):
         yield from ("config/http-route?stale", "config/tcp-route?stale")
+    yield from name_paths(cluster.settings).values()
 
 
 def _refused_pods(server: Server, listed: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -210,7 +212,9 @@ def _refused_routes(server: Server, cluster: RecordedCluster) -> Iterator[str]:
             yield from filter(None, map(refusal, routes_of(server, gateway)))
 
 
-def _refused_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+def _service_problems(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    with suppress(OperationError):
+        yield from merged_names(server, cluster.settings)
     with suppress(OperationError):
         for service, problem in service_problems(server).items() if cluster.settings.get("registerServices") else ():
             yield f"The instances of the Service {service} are not up to date: {problem}"

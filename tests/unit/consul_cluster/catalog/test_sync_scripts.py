@@ -13,13 +13,21 @@ from consul_cluster.naming import Naming
 from tests.support.graph import development
 from tests.support.image import image_command
 
-*_, FUNCTIONS, INSTANCES, TRANSACTIONS = sync_command()
-SETTINGS = development(client_namespaces=["shop", "bank"], register_services=True, service_logins=["bank/vault"])
+*_, FUNCTIONS, INSTANCES, TRANSACTIONS, _ = sync_command()
+SETTINGS = development(
+    client_namespaces=["shop", "bank"],
+    register_services=True,
+    service_logins=["bank/vault"],
+    external_services={"pay": ["a.test:1"]},
+)
 
 
 def jq(program: str, *inputs: Any) -> list[Any]:
     command = [*image_command("jq"), "--null-input", "--compact-output", program]
-    environment, text = sync_environment(Naming("consul", "consul"), SETTINGS), "".join(map(json.dumps, inputs))
+    environment, text = (
+        sync_environment(Naming("consul", "consul"), SETTINGS) | {"KEYS": "shop.web"},
+        "".join(map(json.dumps, inputs)),
+    )
     return [*map(json.loads, subprocess.check_output(command, input=text.encode(), env=environment).splitlines())]
 
 
@@ -36,7 +44,7 @@ def wanted(*slices: dict[str, Any], **annotations: str) -> dict[str, Any]:
     own = {f"consul-cluster/{key}": value for key, value in ({"service": "true"} | annotations).items()}
     service = {"metadata": {"namespace": "shop", "name": "web", "annotations": own}, "spec": {"ports": [{"port": 80}]}}
     lists = ({"kind": "ServiceList", "items": [service]}, {"kind": "EndpointSliceList", "items": slices})
-    return jq(FUNCTIONS + INSTANCES, *lists)[0]
+    return jq(FUNCTIONS + INSTANCES, *lists)[0].get("shop.web", {})
 
 
 def test_only_a_pod_that_serves_and_stays_is_healthy() -> None:
@@ -54,22 +62,22 @@ def test_an_endpoint_in_several_slices_is_one_instance() -> None:
 @given(st.sampled_from(["service", "port", "address", "tags", "meta"]), st.text(st.characters(codec="utf-8")))
 def test_any_value_gives_an_instance_or_a_problem_in_one_line(key: str, value: str) -> None:
     found = wanted(endpoints({}), **{key: value})
-    if problem := found["problems"].get("shop/web"):
+    if problem := found.get("problem"):
         assert problem.startswith(f"annotation consul-cluster/{key} = ")
         assert "\n" not in problem
-    assert len(found["instances"]) == (0 if problem else 1)
+    assert len(found.get("instances", ())) == (0 if problem else 1)
 
 
-@pytest.mark.parametrize("name", ["consul", "consul-login", "db-sidecar-proxy", "Vault"])
+@pytest.mark.parametrize("name", ["consul", "consul-login", "db-sidecar-proxy", "Vault", "pay"])
 def test_a_reserved_name_is_refused(name: str) -> None:
-    assert f"another name than {name.lower()}" in wanted(endpoints({}), service=name)["problems"]["shop/web"]
+    assert f"another name than {name.lower()}" in wanted(endpoints({}), service=name)["problem"]
 
 
 def test_only_differences_are_written() -> None:
     def operations(now: dict[str, Any], *others: dict[str, str]) -> list[str]:
         node = {"Node": {}, "Services": before["instances"]}
         checks = [{"CheckID": each["ID"], "ServiceID": each["ID"], "Status": "passing"} for each in before["instances"]]
-        transactions = jq(FUNCTIONS + TRANSACTIONS, now, node, [*checks, *others])
+        _, *transactions = jq(FUNCTIONS + TRANSACTIONS, {"shop.web": now}, node, [*checks, *others], {})
         return [f"{body['Verb']} {kind}" for each in transactions for step in each for kind, body in step.items()]
 
     before = wanted(endpoints({}, {}))
@@ -77,12 +85,12 @@ def test_only_differences_are_written() -> None:
     assert operations(wanted(endpoints({"ready": False}))) == ["set Check", "delete Service"]
     assert operations(wanted(endpoints({}, {}, {}))) == ["set Service", "set Check"]
     assert operations(wanted(endpoints({}, {}), service="false")) == ["delete Service"] * 2
-    assert operations(before, {"CheckID": "other", "ServiceID": ""}) == ["delete Check"]
+    assert operations(before, {"CheckID": "other", "ServiceID": "shop.web.10.0.0.0"}) == ["delete Check"]
     before["instances"][0]["Service"] = "vault"
     assert operations(wanted(service="vault")) == ["delete Service"]
 
 
 def test_an_instance_without_a_port_is_written_once() -> None:
-    instance = {"ID": "a", "Service": "a", "Address": "10.0.0.1"}
-    now = {"instances": [instance | {"Port": 0}], "problems": {}}
-    assert jq(FUNCTIONS + TRANSACTIONS, now, {"Node": {}, "Services": [instance]}, []) == []
+    instance = {"ID": "shop.web.a", "Service": "a", "Address": "10.0.0.1"}
+    now = {"shop.web": {"instances": [instance | {"Port": 0}]}}
+    assert jq(FUNCTIONS + TRANSACTIONS, now, {"Node": {}, "Services": [instance]}, [], {})[1:] == []

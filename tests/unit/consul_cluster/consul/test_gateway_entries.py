@@ -48,6 +48,11 @@ def problems(**settings: Any) -> str:
         ("apiGateways", door(WEB | {"routes": [{"service": "web", "host": "a.test:80"}]}), "write a.test"),
         ("apiGateways", door(), "1 to 20 listeners"),
         ("apiGateways", door(WEB | {"routes": [{"service": "web", "path": "/api/*"}]}), "without * or ?"),
+        ("apiGateways", door(WEB | {"routes": [{"service": "web", "timeoutSeconds": -1}]}), "from 0 to 86400"),
+        ("apiGateways", {"a": {"listeners": [DB], "externalTrafficPolicy": "Local"}}, "needs the serviceType"),
+        ("apiGateways", {"a": {"listeners": [DB], "trustedProxies": ["10.0.0.1/8"]}}, "write 10.0.0.0/8"),
+        ("gatewayPods", {"door": {"replicas": 0}}, "from 1 to 1000"),
+        ("serviceNamespaceSuffix", True, "set registerServices"),
         ("terminatingGateway", {"consul": {}}, "other than consul"),
         ("terminatingGateway", {"db": {"caSecret": "ca"}}, "both serverName and caSecret"),
         *(("meshGatewayAddress", each, "without a port") for each in ("10.0.0.1:443", "10.0.0.256", "127.0.0.1")),
@@ -75,6 +80,7 @@ def test_an_invalid_setting_is_one_error(key: str, value: Any, message: str) -> 
             ({"apiGateways": door(DB), "configEntries": [ROUTE | {"Parents": [parent]}]}, "SectionName: port-5432}")
             for parent in ({"Name": "door"}, {"Name": "door_gateway", "SectionName": "port-80"})
         ),
+        ({"apiGateways": door(DB), "gatewayPods": {"door_gateway": {}}}, "no such gateway; it has door"),
         ({"intentions": {"db": ["door_gateway"]}}, "apiGateways has no door"),
         ({"intentions": {"db": ["terminating_gateway"]}}, "write the calling service"),
         ({"apiGateways": door(DB | {"service": "default"})}, "no pod can register"),

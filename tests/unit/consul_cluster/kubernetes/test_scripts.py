@@ -73,8 +73,8 @@ def test_its_inputs_stand_at_its_top(program: Path) -> None:
 def test_every_pod_has_its_program_without_comments() -> None:
     logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
     inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns")).inputs
-    synced = declare(development(**logins, register_services=True)).inputs["Deployment consul-sync"]
-    texts = "".join(text for resource in (*inputs.values(), synced) for text in strings(resource))
+    others = declare(development(**logins, register_services=True, terminating_gateway=["db"])).inputs
+    texts = "".join(text for resource in (*inputs.values(), others) for text in strings(resource))
     texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
     assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []
 

@@ -1,0 +1,76 @@
+"""What tracing needs besides the bootstrap: a check by Envoy, and sampling at gateways. See docs/tracing.md."""
+
+import json
+from typing import Any
+
+import pulumi
+from pulumi_kubernetes.batch.v1 import Job
+from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
+
+from consul_cluster.cluster import Cluster
+from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
+from consul_cluster.kubernetes.lint_waivers import gateway_waivers
+from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.kubernetes.pod import pod_spec
+from consul_cluster.mesh.envoy import envoy_bootstrap, with_tracing
+from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
+from consul_cluster.settings.mesh_rule_settings import value_in
+
+_HTTP = "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager"
+
+
+def gateway_sampling(tracing: Tracing) -> dict[str, Any]:
+    """Return the runtime key with which a gateway samples as sidecars do. Consul gives an API gateway 0 %. Pure."""
+    if not tracing.listeners:
+        return {}
+    sampling = value_in(tracing.listeners, "random_sampling")
+    try:
+        millionths = round(10_000 * float(100 if sampling is None else value_in(sampling, "value") or 0))
+    except (TypeError, ValueError, OverflowError):
+        # The check names the fault.
+        return {}
+    return {"tracing.random_sampling": {"numerator": millionths, "denominator": "MILLION"}}
+
+
+def check_command(tracing: Tracing) -> list[str]:
+    """Return the command with which Envoy validates the tracing. It creates a tracer only for a listener. Pure."""
+    own = envoy_bootstrap(tracing_in({}))["static_resources"]["clusters"]
+    traced = {key: value for key, value in tracing.listeners.items() if key != "@type"}
+    listeners = [_listener("sidecar", traced), _listener("gateway", {})]
+    clusters = [{"name": name} for name in (*(each["name"] for each in own), "local_app")]
+    base = {
+        "node": {"id": "check", "cluster": "check"},
+        "static_resources": {"clusters": clusters, "listeners": listeners},
+    }
+    return [
+        "envoy",
+        "--mode",
+        "validate",
+        "--log-level",
+        "critical",
+        "--config-yaml",
+        json.dumps(with_tracing(base, tracing)),
+    ]
+
+
+def _listener(name: str, tracing: dict[str, Any]) -> dict[str, Any]:
+    manager = {"@type": _HTTP, "stat_prefix": name, "route_config": {"name": name}, "tracing": tracing}
+    return {
+        "address": {"pipe": {"path": name}},
+        "filter_chains": [{"filters": [{"name": name, "typed_config": manager}]}],
+    }
+
+
+def create_tracing_check(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[Job]:
+    """Create the Job that ends the update if the tracing is invalid, which would keep new Envoys from starting."""
+    naming, settings, name = cluster.naming, cluster.settings, cluster.naming.tracing
+    if name not in naming.workloads(settings):
+        return []
+    labels = naming.workload_labels(name)
+    container = script_container(settings.envoy_image, check_command(settings.tracing), {}, settings.envoy_resources)
+    template: Any = {
+        "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
+        "spec": {**pod_spec(settings, name, [container], []), "restart_policy": "Never"},
+    }
+    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": labels}
+    return [awaited_job(name, metadata, gateway_waivers(settings), once(template, JOB_MINUTES), JOB_MINUTES, opts)]

@@ -1,0 +1,53 @@
+"""Find the names that several namespaces use by accident: docs/applications.md, Who may use a name."""
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping
+from typing import Any, cast
+from urllib.parse import quote
+
+from consul_cluster.consul.name_owners import is_merged, name_owners
+from consul_cluster.operations.server import Server
+
+_NAMESPACE_META = "k8s-namespace"
+
+
+def name_paths(settings: Mapping[str, Any]) -> dict[str, str]:
+    """Return for each namespace the path of Consul's API that lists its services; none if no name can merge. Pure."""
+    namespaces = _listed(settings, "clientNamespaces") or ()
+    filters = {each: f'ServiceKind == "" and ServiceMeta["{_NAMESPACE_META}"] == "{each}"' for each in namespaces}
+    return {each: f"catalog/services?stale&filter={quote(own)}" for each, own in filters.items() if len(filters) > 1}
+
+
+def merged_names(server: Server, settings: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a problem for each such name. Raises OperationError if Consul does not answer."""
+    users: defaultdict[str, list[str]] = defaultdict(list)
+    for namespace, path in name_paths(settings).items():
+        for name in server.call(path):
+            users[name].append(namespace)
+    judged = (judge_name(name, namespaces, settings) for name, namespaces in sorted(users.items()))
+    return (f"The service {text}. {remedy}" for text, remedy in judged if remedy)
+
+
+def namespaces_of(server: Server, name: str) -> set[str]:
+    """Return the namespaces in which a service has instances."""
+    metas = (each["ServiceMeta"] for each in server.call(f"catalog/service/{name}?stale"))
+    return {meta[_NAMESPACE_META] for meta in metas if meta and _NAMESPACE_META in meta}
+
+
+def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str]:
+    """Return who uses a name, and what to do; the latter is empty if nothing is wrong. Pure."""
+    text = f"{name} has instances in the namespaces {' and '.join(sorted(namespaces))}"
+    if (logins := _listed(settings, "serviceLogins")) is None:
+        return f"{text}; serviceLogins is a secret, so this may be intended", ""
+    if not is_merged(name, namespaces, name_owners(logins)):
+        return f"{text}, as serviceLogins declares", ""
+    owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
+    return f"{text}, so a call may reach any of them", (
+        f"Give each its own name, for Services also with the setting serviceNamespaceSuffix. If they are one service, "
+        f"add {owners} to the setting serviceLogins"
+    )
+
+
+def _listed(settings: Mapping[str, Any], key: str) -> list[str] | None:
+    """Return a recorded setting that is a list; None if it is a secret."""
+    return cast("list[str]", value) if isinstance(value := settings.get(key, []), list) else None
