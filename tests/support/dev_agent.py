@@ -10,6 +10,7 @@ from collections.abc import Generator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 from uuid import uuid4
 
 import httpx
@@ -53,7 +54,7 @@ class DevAgent:
 
 
 @contextmanager
-def in_background(command: list[str | Path], **options) -> Generator[subprocess.Popen[bytes]]:
+def in_background(command: list[str | Path], **options: Any) -> Generator[subprocess.Popen[bytes]]:
     """Run a command during the block, and kill it with all that it has started."""
     with subprocess.Popen(command, start_new_session=True, **options) as process:
         try:
