@@ -13,7 +13,6 @@ from pulumi_kubernetes.core.v1 import (
     PodTemplateSpecArgsDict,
     ProbeArgsDict,
     SecretProjectionArgsDict,
-    TopologySpreadConstraintArgsDict,
     VolumeArgsDict,
     VolumeMountArgsDict,
     VolumeProjectionArgsDict,
@@ -43,7 +42,7 @@ from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.consul import agent_config
 from consul_cluster.identity import AGENT, SERVER
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, pod_spec, requirements, variables
+from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, node_spread, pod_spec, requirements, variables
 from consul_cluster.network.services import pod_port
 from consul_cluster.settings import Resources, Settings
 
@@ -150,14 +149,7 @@ def max_unavailable(role: Role) -> int | str:
 
 def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict[str, str]) -> PodTemplateSpecArgsDict:
     """Return the template of a role's pods; `labels` select them."""
-    spread: TopologySpreadConstraintArgsDict = {
-        "max_skew": 1,
-        "topology_key": "kubernetes.io/hostname",
-        "when_unsatisfiable": "DoNotSchedule" if settings.production else "ScheduleAnyway",
-        # Ignore tainted nodes when computing skew, so a dead node does not block scheduling.
-        "node_taints_policy": "Honor",
-        "label_selector": {"match_labels": labels},
-    }
+    spread = node_spread(labels, required=settings.production)
     constraints = [spread]
     if settings.zone_spread == "required":
         constraints.append({**spread, "topology_key": _ZONE, "when_unsatisfiable": "DoNotSchedule"})

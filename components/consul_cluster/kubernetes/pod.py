@@ -11,6 +11,7 @@ from pulumi_kubernetes.core.v1 import (
     ResourceRequirementsArgsDict,
     SecurityContextArgsDict,
     TolerationArgsDict,
+    TopologySpreadConstraintArgsDict,
     VolumeArgsDict,
 )
 
@@ -68,6 +69,18 @@ def pod_spec(
     if settings.tolerations:
         spec["tolerations"] = [_toleration(toleration) for toleration in settings.tolerations]
     return spec
+
+
+def node_spread(labels: Mapping[str, str], *, required: bool) -> TopologySpreadConstraintArgsDict:
+    """Return the constraint that spreads the pods with these labels evenly over the nodes."""
+    return {
+        "max_skew": 1,
+        "topology_key": "kubernetes.io/hostname",
+        "when_unsatisfiable": "DoNotSchedule" if required else "ScheduleAnyway",
+        # Ignore tainted nodes when computing skew, so a dead node does not block scheduling.
+        "node_taints_policy": "Honor",
+        "label_selector": {"match_labels": labels},
+    }
 
 
 def _toleration(toleration: Toleration) -> TolerationArgsDict:
