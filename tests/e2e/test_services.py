@@ -49,6 +49,12 @@ def bank(shop: Consul) -> Consul:
     return restricted_namespace(shop.kubeconfig, "bank")
 
 
+@pytest.fixture(scope="module")
+def without_policy(stack, shop):
+    stack.configure(stack.settings | {"validateServices": False})
+    stack.up()
+
+
 def test_the_example_follows_its_pods(stack: Stack, shop: Consul, consul: Consul) -> None:
     example = ("--filename", str(PROJECT_DIR / "examples" / "services"))
     shop.kubectl("apply", *example)
@@ -143,9 +149,7 @@ def test_a_name_in_two_namespaces_is_reported_unless_it_is_shared_or_has_a_suffi
     stack.up()
 
 
-def test_without_the_policy_a_wrong_annotation_changes_nothing(stack: Stack, shop: Consul, consul: Consul) -> None:
-    stack.configure(stack.settings | {"validateServices": False})
-    stack.up()
+def test_without_the_policy_a_wrong_annotation_changes_nothing(stack, shop, consul, without_policy):
     with running(shop, service("web"), endpoints("web", True)):
         before = wait_for("instance", lambda: addresses(consul, "web"), 10)
         for key, value in WRONG:
@@ -155,6 +159,22 @@ def test_without_the_policy_a_wrong_annotation_changes_nothing(stack: Stack, sho
             assert (addresses(consul, "web"), addresses(consul, "vault", "")) == (before, [])
         assert refusal in consul_cluster(stack, "status", stack.name, check=False)
     wait_for("no instance", lambda: not addresses(consul, "web", ""), 10)
+
+
+def test_a_restarted_sync_remembers_a_service_without_instances(cluster, stack, shop, consul, without_policy):
+    def reported():
+        return 'port = "8080" cannot be used' in explained(stack, "shop/service/web", check=False)
+
+    def restarted():
+        states = [pod["status"]["containerStatuses"][0] for pod in sync_pods(consul).values()]
+        return [each["restartCount"] > 0 and each["ready"] for each in states] == [True, True]
+
+    with running(shop, service("web", port="8080")):
+        wait_for("refusal", reported)
+        for pod in sync_pods(consul):
+            faults.kill(cluster, consul.namespace, pod)
+        wait_for("restarts", restarted)
+        assert reported()
 
 
 def test_the_catalog_catches_up_after_a_restore(stack: Stack, shop: Consul, consul: Consul, tmp_path: Path) -> None:

@@ -235,7 +235,7 @@ work() {
 }
 
 main() {
-    cd "$WORK" && rm -f ./*.ok ./*.said woken && mkdir -p known changed backlog answers || return
+    cd "$WORK" && rm -f ./*.ok ./*.said ./*.version woken && mkdir -p known changed backlog answers || return
     true >problems; true >audited.sums
     jq --null-input '{}' >state
     jq --null-input '[{KV: {Verb: "get-or-empty", Key: env.GUARD}}]' >read-guard
