@@ -189,10 +189,11 @@ def test_a_visitor_cannot_choose_its_address(scene, mesh):
 
 
 def test_one_pod_holds_5000_connections(scene, mesh):
-    def open_requests():
+    def all_open():
         ask = ("curl", "--silent", "--unix-socket", "admin.sock", "envoy/stats?filter=local_app.upstream_rq_active$")
         sidecar = next(each["spec"]["initContainers"][0]["name"] for each in mesh.objects("pods", "--selector=app=web"))
-        return int(mesh.kubectl("exec", "stable", f"--container={sidecar}", "--", *ask).split()[-1])
+        assert mesh.kubectl("exec", "stable", f"--container={sidecar}", "--", *ask).split()[-1] == "5000"
+        return True
 
     scene.update(gatewayPods={"public": {"replicas": 1, "resources": RESOURCES}})
     (gateway,) = gateway_pods(scene)
@@ -201,7 +202,7 @@ def test_one_pod_holds_5000_connections(scene, mesh):
             mesh.kubectl, "exec", "caller", "--", "sh", "-c", _CROWD, gateway["status"]["podIP"], timeout=300
         )
         time.sleep(80)
-        wait_for("5000 open requests", lambda: open_requests() == 5000)
+        wait_for("5000 open requests", all_open)
         for namespace, name in ((scene.consul, gateway["metadata"]["name"]), (mesh, "stable")):
             print(f"the Envoy of {name} has {next_usage(namespace, 'consul-envoy')[name].mib:.0f} MiB")
         assert Counter(crowd.result().split()) == {"200": 5000}

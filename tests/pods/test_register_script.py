@@ -10,7 +10,7 @@ from pathlib import Path
 import httpx
 
 from consul_cluster.catalog.sidecar import sidecar_command
-from consul_cluster.mesh.envoy import envoy_command
+from consul_cluster.mesh.envoy import mesh_sidecar
 from tests.support.consul import wait_for
 from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 
@@ -122,7 +122,8 @@ def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path)
 def test_a_pod_of_the_mesh_closes_in_time_on_a_busy_node(tmp_path: Path) -> None:
     """Its application ends 7 s after the signal. On a busy node, each start of jq takes seconds."""
     program = 'jq() { [ ! -e busy ] || sleep 4; command jq "$@"; }\n' + PROGRAM
-    with dev_agent(tmp_path) as agent, sidecar(agent, envoy_command("mesh")[3:], TWO_CLIENTS, program) as script:
+    arguments = mesh_sidecar(namespace="consul", image="consul").init_containers[0]["command"][3:]
+    with dev_agent(tmp_path) as agent, sidecar(agent, arguments, TWO_CLIENTS, program) as script:
         wait_for("Envoy's bootstrap", (tmp_path / "envoy.yaml").exists)
         # The third round has begun, which lasts 15 s.
         time.sleep(10)

@@ -47,6 +47,11 @@ _STILL_OPEN_SECONDS = 2
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
 
+# Envoy should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
+_REQUESTS_PER_MIB = 10
+_DEFAULT_REQUESTS = 1024
+_WITHOUT_LIMIT = 1_000_000
+
 
 def mesh_sidecar(
     *,
@@ -68,8 +73,12 @@ def mesh_sidecar(
         namespace=namespace, image=image, name=name, openshift=openshift, registration_resources=registration_resources
     )
     (register,) = plain.init_containers
+    bootstrap = envoy_bootstrap(tracing_in(proxy_config or {}))
+    # Consul's MaxInboundConnections raises only the limit of connections, not that of the requests on them.
+    runtime = bootstrap["layered_runtime"]["layers"][0]["static_layer"]
+    runtime["circuit_breakers.local_app.default.max_requests"] = most_requests(envoy_resources)
     containers = [
-        _registration_container(register, Naming(name, namespace), tracing_in(proxy_config or {})),
+        _registration_container(register, Naming(name, namespace), bootstrap),
         _envoy(register, envoy_image, envoy_resources),
     ]
     return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(MESH_LABELS))
@@ -88,6 +97,13 @@ def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = N
         registration_resources=settings.registration_resources,
         proxy_config=settings.proxy_config,
     )
+
+
+def most_requests(resources: Resources) -> int:
+    """Return how many open requests, each with its own connection, fit into Envoy's memory."""
+    if not (memory := resources.limits.memory):
+        return _WITHOUT_LIMIT
+    return max(_DEFAULT_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
 
 
 def envoy_bootstrap(tracing: Tracing) -> dict[str, Any]:
@@ -111,7 +127,7 @@ def envoy_command(role: str, bootstrap: dict[str, Any]) -> list[str]:
     return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), template)
 
 
-def _registration_container(register: Any, naming: Naming, tracing: Tracing) -> ContainerArgsDict:
+def _registration_container(register: Any, naming: Naming, bootstrap: dict[str, Any]) -> ContainerArgsDict:
     """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
     environment = {
         "MESH_PORT": str(MESH_PORT),
@@ -120,7 +136,7 @@ def _registration_container(register: Any, naming: Naming, tracing: Tracing) -> 
         "CLIENT_HOST": naming.host(naming.clients),
     }
     return register | {
-        "command": envoy_command("mesh", envoy_bootstrap(tracing)),
+        "command": envoy_command("mesh", bootstrap),
         "env": [*register["env"], *variables(environment)],
         "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["sh", "-c", _WAIT_FOR_BOOTSTRAP]}},
     }

@@ -21,13 +21,12 @@ from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, variables
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command
+from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command, most_requests
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
-from consul_cluster.settings import quantity
 from consul_cluster.settings.gateway_settings import (
-    DRAIN_SECONDS,
+    GATEWAY_DRAIN_SECONDS,
     MESH_GATEWAY,
     TERMINATING_GATEWAY,
     GatewayPods,
@@ -46,10 +45,6 @@ _ROLLOUT_SECONDS = 600
 # No old pod stops before a new one is available. A rollout has at most four such steps.
 _ROLLOUT = {"type": "RollingUpdate", "rolling_update": {"max_surge": "25%", "max_unavailable": 0}}
 _ROLLOUT_STEPS = 4
-
-# A gateway should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
-_CONNECTIONS_PER_MIB = 10
-_WITHOUT_LIMIT = 1_000_000
 
 _RAISE_LIMITS = Path(__file__).with_name("scripts") / "raise_limits.sh"
 
@@ -123,7 +118,7 @@ def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> 
     }
     hook = register["lifecycle"]["pre_stop"]["exec_"]["command"]
     # Envoy learns of new instances only while it is registered. The callers of the other gateways follow the catalog.
-    delay = size.drain_seconds - DRAIN_SECONDS if gateway in settings.api_gateways else 0
+    delay = size.drain_seconds - GATEWAY_DRAIN_SECONDS if gateway in settings.api_gateways else 0
     hook[-1] = f"{_DRAIN}; sleep {delay}; {hook[-1]}" if delay else f"{hook[-1]}; {_DRAIN}"
     del envoy["restart_policy"], envoy["startup_probe"]["tcp_socket"]
     envoy["startup_probe"] |= {
@@ -150,8 +145,7 @@ def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> 
     pod: Any = pod_spec(settings, cluster.naming.gateway(gateway), [envoy], volumes)
     if any(listener.port < 1024 for listener in settings.listeners_of(gateway)):
         pod["security_context"] = {**pod["security_context"], "sysctls": [FIRST_UNPRIVILEGED_PORT]}
-    memory = (size.resources or settings.envoy_resources).limits.memory
-    most = int(quantity(memory) / 2**20) * _CONNECTIONS_PER_MIB if memory else _WITHOUT_LIMIT
+    most = most_requests(size.resources or settings.envoy_resources)
     limits = {key: register[key] for key in ("image", "restart_policy", "working_dir", "resources", "security_context")}
     limits |= {"name": "limits", "command": shell(_RAISE_LIMITS, str(most)), "volume_mounts": [run]}
     grace = size.drain_seconds + _STOP_SECONDS

@@ -20,7 +20,7 @@ MESH_GATEWAY = "mesh"
 TERMINATING_GATEWAY = "terminating"
 """The names of the two gateways that a cluster has at most once. An API gateway has its key in `apiGateways`."""
 
-DRAIN_SECONDS = 20
+GATEWAY_DRAIN_SECONDS = 20
 """How long a stopping gateway serves by default."""
 
 # Each listener adds a health check to Envoy, and cloud load balancers limit their ports.
@@ -139,7 +139,7 @@ class GatewayPods(SettingsModel):
     autoscaled: bool = False
     resources: Resources | None = None
     min_ready_seconds: Annotated[int, _between(0, 3600)] = 0
-    drain_seconds: Annotated[int, _between(DRAIN_SECONDS, 3600)] = DRAIN_SECONDS
+    drain_seconds: Annotated[int, _between(GATEWAY_DRAIN_SECONDS, 3600)] = GATEWAY_DRAIN_SECONDS
 
 
 class LinkedService(SettingsModel):

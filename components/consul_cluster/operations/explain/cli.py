@@ -24,8 +24,8 @@ def explain(
     pod: Annotated[
         str,
         typer.Argument(
-            help="The application's pod; NAMESPACE/service/NAME for a Service; or NAME_gateway.",
-            metavar="NAMESPACE/POD",
+            help="NAMESPACE/POD for an application's pod; NAMESPACE/service/NAME for a Service; or NAME_gateway.",
+            metavar="TARGET",
             show_default=False,
         ),
     ],
