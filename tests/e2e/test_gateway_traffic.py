@@ -62,7 +62,7 @@ PUBLIC = {
 
 SEEN = ("--max-time", "25", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code} %header{seen}")
 SHOP, BETA = "-HHost:shop.example.com", "-Hx-beta:1"
-FORGED = ("-HX-Forwarded-For:10.1.1.1", "-HX-Real-IP:10.1.1.1", "-HForwarded:for=10.1.1.1")
+FORGED = [f"-H{each}:10.1.1.1" for each in ("X-Forwarded-For", "X-Real-IP", "Forwarded", "X-Original-Forwarded-For")]
 
 # 100 times 50 requests, each with a connection of its own. Two cores make all handshakes, so they begin slowly.
 _CROWD = """
@@ -169,7 +169,7 @@ def test_a_visitor_cannot_choose_its_address(scene, mesh):
         )
 
     for request in ([f"https://{DOOR}"], [DOOR, *FORGED], [DOOR, SHOP, BETA, *FORGED]):
-        assert only(mesh.address("caller")) in seen(mesh, *request)
+        assert seen(mesh, *request).strip().endswith(f"{only(mesh.address('caller'))}x-original-forwarded-for=")
 
     # A load balancer sends the packets to a node that has a pod.
     machine, outside = scene.cluster.fleet.control_plane, Outside(scene.cluster).address

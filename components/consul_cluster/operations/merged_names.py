@@ -43,8 +43,8 @@ def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, An
         return f"{text}, as serviceLogins declares", ""
     owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
     return f"{text}, so a call may reach any of them", (
-        f"Give each its own name, for Services also with the setting serviceNamespaceSuffix. If they are one service, "
-        f"add {owners} to the setting serviceLogins"
+        f"If they are one service, add {owners} to the setting serviceLogins. Otherwise give each its own name: "
+        "docs/applications.md, Who may use a name"
     )
 
 

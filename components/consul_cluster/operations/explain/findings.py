@@ -238,7 +238,18 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
         return f"the pod has no host alias {host}", f"{first} {_REPLACE}. See docs/upstreams.md"
     if _is_outside_mesh(upstream) and _is_plain(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
+    # The terminating gateway stays a healthy endpoint of a service that has lost its instances.
+    if upstream.name in facts.settings.get("terminatingGateway", ()) and _is_plain(upstream) and not upstream.instances:
+        return unregistered(upstream.name, facts.settings)
     return f"the application must call {upstream.name} at {address}", ""
+
+
+def unregistered(service: str, settings: Json) -> tuple[str, str]:
+    """Return the text and the remedy for a service behind a gateway that has no healthy instance."""
+    remedy = "Check the name, and register the service"
+    if settings.get("serviceNamespaceSuffix"):
+        remedy += ". With serviceNamespaceSuffix, a Service has the name NAME-NAMESPACE"
+    return f"{service} has no healthy instance", remedy
 
 
 def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:

@@ -9,7 +9,14 @@ from consul_cluster.consul.service_entries import DEFAULT_SECONDS, ServiceEntrie
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, live_entries, upstream_of
-from consul_cluster.operations.explain.findings import Finding, destination_steps, endpoints_step, intention_step, logs
+from consul_cluster.operations.explain.findings import (
+    Finding,
+    destination_steps,
+    endpoints_step,
+    intention_step,
+    logs,
+    unregistered,
+)
 from consul_cluster.operations.gateway_routes import refusal, routes_of, services_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
@@ -37,6 +44,8 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     if only and only not in services and gateway != MESH_GATEWAY:
         yield Finding("upstream", f"{own} has no route to {only}", "Add it to the gateway's setting: docs/gateways.md")
     clusters, entries = envoy_clusters(server, pods[0]), live_entries(server)
+    # These concern only some calls, and must not hide a service that gets none.
+    last: list[Finding] = []
     for service in [only] if only else sorted(set(services)):
         upstream = upstream_of(server, settings, own, service, clusters)
         if is_api:
@@ -45,7 +54,7 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
                 yield Finding("upstream", f"no healthy instance of {service} is in the mesh", remedy)
             yield Finding("intention", *intention_step(own, upstream))
         elif not upstream.instances:
-            yield Finding("upstream", f"{service} has no healthy instance", "Check the name, and register the service")
+            yield Finding("upstream", *unregistered(service, settings))
         yield Finding("endpoints", *endpoints_step(pods[0], upstream))
         if gateway == TERMINATING_GATEWAY and settings["terminatingGateway"][service].get("caSecret"):
             yield Finding("tls", *_verified(server, pods, service))
@@ -53,8 +62,9 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
         if rules:
             yield from _router_step(service, entries)
             count = _count(server, pods, f"[.~]{service}[.]default[.].*[.]upstream_rq_timeout$")
-            yield Finding("time-out", *timeout_step(service, rules, entries, count))
-        yield from destination_steps(upstream, settings)
+            last.append(Finding("time-out", *timeout_step(service, rules, entries, count)))
+        last += destination_steps(upstream, settings)
+    yield from last
 
 
 def _router_step(service: str, entries: ServiceEntries) -> Iterator[Finding]:
@@ -68,12 +78,15 @@ def _router_step(service: str, entries: ServiceEntries) -> Iterator[Finding]:
 def timeout_step(service: str, rules: Sequence[Json], entries: ServiceEntries, count: int) -> tuple[str, str]:
     """Return the text and the remedy for the time-outs of a service's routes. `count` requests have timed out. Pure."""
     given = [seconds_of(value_in(rule["Filters"].get("TimeoutFilter"), "RequestTimeout")) for rule in rules]
-    shortest, allowed = min(each or DEFAULT_SECONDS for each in given), entries.timeout(service) or DEFAULT_SECONDS
-    text = f"the time-out for {service} is {in_words(shortest)}; {count} requests have exceeded it in the running pods"
+    limits, allowed = sorted({each or DEFAULT_SECONDS for each in given}), entries.timeout(service) or DEFAULT_SECONDS
+    waits = " or ".join(map(in_words, limits))
+    text = f"the time-out for {service} is {waits}. Requests that timed out in the running pods: {count}"
     # A short time-out that somebody has chosen is a fault only if it ends requests.
-    if shortest < allowed and (count or not all(given)):
-        remedy = "Set timeoutSeconds of the route, or its TimeoutFilter, and run pulumi up: docs/gateways.md"
-        return f"{text}. In the mesh, it is {in_words(allowed)}", remedy
+    if any((each or DEFAULT_SECONDS) < allowed and (count or not each) for each in given):
+        return text, (
+            f"The service's own time-out is {in_words(allowed)}. Unless you want less here, raise timeoutSeconds "
+            "or the TimeoutFilter of the shorter routes, and run pulumi up: docs/gateways.md"
+        )
     return text, ""
 
 
@@ -83,7 +96,7 @@ def _routes(routes: Sequence[Json], only: str | None) -> tuple[str, str]:
     routes = [route for route in routes if not only or only in services_of(route)]
     if refused := [reason for route in routes if (reason := refusal(route))]:
         return refused[0], "Correct the route, or the protocol of its service: docs/gateways.md"
-    return f"Consul accepts the routes ({len(routes)})", ""
+    return "Consul accepts the routes", ""
 
 
 def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
@@ -97,7 +110,7 @@ def _pods(server: Server, pods: Sequence[Json]) -> tuple[str, str]:
                 return f"{text}. {events[-1]['message']}", "Create the Secret, or correct tlsSecret or caSecret"
             return text, f"See why: kubectl -n {server.naming.namespace} describe pod {name}"
         return text, f"Read {logs(pod, ENVOY)}, and {logs(pod, container_name(server.naming))}"
-    return f"all {len(pods)} pods are ready", ""
+    return f"all pods are ready ({len(pods)})", ""
 
 
 def _count(server: Server, pods: Sequence[Json], pattern: str) -> int:

@@ -100,6 +100,12 @@ def test_explain_finds_a_route_that_ends_requests_too_early(nanoseconds, count, 
     assert bool(timeout_step("web", rules, ServiceEntries([RESOLVER | {"RequestTimeout": "1m"}]), count)[1]) is fails
 
 
+def test_explain_accepts_a_short_route_beside_one_with_the_default():
+    rules = [{"Filters": {}}, {"Filters": {"TimeoutFilter": {"RequestTimeout": 2e9}}}]
+    text, remedy = timeout_step("web", rules, ServiceEntries([]), 0)
+    assert ("is 2 s or 15 s" in text, remedy) == (True, "")
+
+
 @given(st.integers(0, 999), st.integers(0, 999), st.integers(1, 99999))
 def test_a_time_out_is_the_sum_of_its_parts(hours, minutes, milliseconds):
     seconds = seconds_of(f"{hours}h{minutes}m{milliseconds / 1000}s")

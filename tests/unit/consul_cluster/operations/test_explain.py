@@ -47,6 +47,13 @@ def test_endpoints_that_envoy_has_ejected_point_to_the_network() -> None:
     assert remedy(upstream=upstream).startswith("Allow calls to port")
 
 
+def test_a_healthy_terminating_gateway_does_not_hide_a_service_without_instances():
+    clusters = [{"name": "db.default", "host_statuses": [{"health_status": {"eds_health_status": "HEALTHY"}}]}]
+    upstream = Upstream("db", [{"Service": "db", "Name": "db.default"}], ALLOWED, 0, 1, clusters)
+    settings = SETTINGS | {"terminatingGateway": {"db": {}}, "serviceNamespaceSuffix": True}
+    assert remedy(settings=settings, upstream=upstream).endswith("NAME-NAMESPACE")
+
+
 def test_a_definition_that_cannot_be_made_points_to_the_annotations() -> None:
     assert remedy(entries=[], log="jq: error: no port is named http").startswith("Correct the pod's annotations")
 
