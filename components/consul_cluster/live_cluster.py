@@ -10,6 +10,7 @@ import pulumi
 
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
 from consul_cluster.changes.update import Update
+from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.mesh.intention_warnings import annotated_services, unknown_mentions
 from consul_cluster.mesh.running_envoys import needs_newer_envoy, pods_with_old_envoy
@@ -42,7 +43,10 @@ def read_live_cluster(naming: Naming, settings: Settings, update: Update, opts: 
     kubectl = cache(lambda: result_of(kubectl_of(opts)))
     # Pods in other namespaces can log in only for a name that a setting lists.
     namespaces = settings.login_namespaces if pulumi.runtime.is_dry_run() else ()
-    services = {*unknown_mentions(settings, ())}
+    services = {
+        *unknown_mentions(settings, ()),
+        *external_names(name_owners(settings.service_logins, settings.external_services)),
+    }
     secrets = {secret for gateway in settings.gateways for secret in settings.secrets_of(gateway).values()}
     upgrades = needs_newer_envoy(settings, update)
     return LiveCluster(

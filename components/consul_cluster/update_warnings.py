@@ -7,6 +7,7 @@ from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.gateway_warnings import gateway_warnings
 from consul_cluster.consul.merged_config import unequal_limits
+from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.consul_versions import dotted, oldest_envoy, unmaintained_warning
 from consul_cluster.identity import PROJECT
 from consul_cluster.live_cluster import LiveCluster
@@ -55,6 +56,12 @@ def live_warnings(settings: Settings, live: LiveCluster, *, preview: bool) -> It
     """Yield the warnings that follow from Kubernetes' answers."""
     if preview:
         yield from unknown_service_warnings(settings, live.annotated_services)
+    for name in external_names(name_owners(settings.service_logins, settings.external_services)):
+        if not isinstance(live.annotated_services, KubectlError) and name in live.annotated_services:
+            yield (
+                f"{PROJECT}:externalServices.{name}: pods use this name too, and Kubernetes will refuse new ones. "
+                f"Choose another name. If they are one service, add NAMESPACE/{name} to serviceLogins"
+            )
     # A missing Secret is not refused: it may come with the same update.
     for secret in () if isinstance(live.missing_secrets, KubectlError) else live.missing_secrets:
         yield (

@@ -12,7 +12,7 @@ import yaml
 from tests.support.applications import account, application
 from tests.support.consul import Consul, ready, wait_for
 from tests.support.faults import Scene
-from tests.support.gateways import echo, tls_secret
+from tests.support.gateways import ADDRESS_HEADERS, echo, tls_secret
 from tests.support.mesh import CURL, entries_of, prepare, with_mesh
 from tests.support.outside import GATEWAY_ADDRESS, Outside
 from tests.support.pods import IDLE, pod, running
@@ -62,7 +62,7 @@ PUBLIC = {
 
 SEEN = ("--max-time", "25", "--insecure", "--output", "/dev/null", "--write-out", "%{http_code} %header{seen}")
 SHOP, BETA = "-HHost:shop.example.com", "-Hx-beta:1"
-FORGED = [f"-H{each}:10.1.1.1" for each in ("X-Forwarded-For", "X-Real-IP", "Forwarded", "X-Original-Forwarded-For")]
+FORGED = [f"-H{each}:10.1.1.1" for each in ADDRESS_HEADERS]
 
 # 100 times 50 requests, each with a connection of its own. Two cores make all handshakes, so they begin slowly.
 _CROWD = """
@@ -161,7 +161,7 @@ def test_explain_finds_a_missing_entry(scene, mesh, entry, url, answer, asked, f
 
 def test_a_visitor_cannot_choose_its_address(scene, mesh):
     def only(address):
-        return f"x-forwarded-for={address} x-real-ip={address} forwarded= "
+        return f"x-forwarded-for={address} x-real-ip={address} forwarded= x-envoy-external-address= "
 
     def from_outside(*options):
         return machine.run_on_network(

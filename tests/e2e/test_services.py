@@ -119,6 +119,17 @@ def test_no_pod_gets_the_name_of_an_external_service(shop, consul):
         assert "Permission denied" in said
 
 
+def test_pods_whose_name_becomes_external_are_reported(stack, shop, consul):
+    taken = {"externalServices": SETTINGS["externalServices"] | {"early": ["192.168.0.9:80"]}}
+    with running(shop, account("early"), site("early", port="8080")), stack.configured(stack.settings | taken):
+        wait_for("instance", lambda: addresses(consul, "early"))
+        assert "externalServices.early: pods use this name too" in stack.preview()
+        stack.up()
+        merged = "early has instances in the namespace shop and in externalServices, so"
+        assert merged in consul_cluster(stack, "status", stack.name, check=False)
+        assert merged in explained(stack, "shop/early", check=False)
+
+
 def test_an_instance_with_a_host_name_resolves(shop, consul):
     address = consul.kubectl("get", "service/kubernetes", "--namespace=default", "--output=jsonpath={.spec.clusterIP}")
     for agent in ("consul-0", "consul-client-0"):

@@ -86,7 +86,8 @@ def test_a_delayed_pod_does_not_undo_a_newer_write(agent):
         assert entries(agent) == ["db_new.test:80"]
 
 
-def test_only_a_name_that_is_not_shared_feeds_the_alert(agent):
+@pytest.mark.parametrize("name", ["shared", "db"])
+def test_only_a_name_that_is_not_shared_feeds_the_alert(agent, name):
     def counted():
         return (
             f'consul_health_service_query{{service="{MERGED_LOOKUP}"}}'
@@ -98,5 +99,5 @@ def test_only_a_name_that_is_not_shared_feeds_the_alert(agent):
     with syncing(agent, "one", "a.test:80") as folder:
         wait_for("audit", (folder / "audit.ok").exists)
         assert not counted()
-        register(agent, "client", "third", "shared", "third")
+        register(agent, "client", "third", name, "third")
         wait_for("lookup", counted)

@@ -12,7 +12,8 @@ from cryptography.hazmat.primitives.serialization import Encoding, NoEncryption,
 from tests.support.applications import application
 from tools import toolchain
 
-HEADERS = (":authority", "x-forwarded-for", "x-real-ip", "forwarded", "x-original-forwarded-for")
+ADDRESS_HEADERS = ("x-forwarded-for", "x-real-ip", "forwarded", "x-envoy-external-address", "x-original-forwarded-for")
+HEADERS = (":authority", *ADDRESS_HEADERS)
 
 
 def tls_secret(name: str, host: str) -> dict[str, Any]:

@@ -19,6 +19,7 @@ def gateway_warnings(naming: Naming, settings: Settings) -> Iterator[str]:
     for warning in (
         *_of_routes(settings, entries),
         *_of_load_balancers(naming, settings),
+        *_of_proxies(settings),
         *_of_links(settings, entries),
     ):
         yield f"{PROJECT}:{warning}"
@@ -62,6 +63,20 @@ def _of_load_balancers(naming: Naming, settings: Settings) -> Iterator[str]:
             yield (
                 f"serviceMetadata.{name}: Consul's API gateway cannot read the PROXY protocol. Let the load balancer "
                 "keep the visitor's address, or send X-Forwarded-For: docs/gateways.md, The visitor's address"
+            )
+
+
+def _of_proxies(settings: Settings) -> Iterator[str]:
+    for name, gateway in settings.api_gateways.items():
+        for network in (each for each in gateway.trusted_proxies if each.endswith("/0")):
+            yield (
+                f"apiGateways.{name}.trustedProxies: with {network}, a visitor who bypasses the proxy can choose its "
+                "address. List only the proxy's networks"
+            )
+        if gateway.trusted_proxies and gateway.external_traffic_policy == "Cluster":
+            yield (
+                f"apiGateways.{name}.externalTrafficPolicy = Cluster: calls through a node get the node's address, so "
+                "trustedProxies cannot tell the proxy from others. Write Local"
             )
 
 

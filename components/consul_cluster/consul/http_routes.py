@@ -76,4 +76,4 @@ def _address_filter(own: list[Any], *, proxied: bool) -> dict[str, Any]:
     removed = {str(header).lower() for each in own for header in list_in(each, "Remove")}
     free = (key for key in values if key not in removed and not any(value_in(each, key) for each in changes))
     # Envoy removes headers before it sets any.
-    return {"Set": {key: values[key] for key in free}, "Remove": ["forwarded", _WHOLE_LIST]}
+    return {"Set": {key: values[key] for key in free}, "Remove": ["forwarded", "x-envoy-external-address", _WHOLE_LIST]}

@@ -1,6 +1,6 @@
 """Who may use the name of a service: docs/applications.md, Who may use a name. Pure."""
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 
 Owners = Mapping[str, Sequence[str]]
 """The reserved names, each with the namespaces that may use it."""
@@ -21,8 +21,3 @@ def name_owners(logins: Iterable[str], external: Iterable[str] = ()) -> Owners:
 def external_names(owners: Owners) -> list[str]:
     """Return the names that no namespace may use."""
     return [name for name, namespaces in owners.items() if not namespaces]
-
-
-def is_merged(name: str, namespaces: Collection[str], owners: Owners) -> bool:
-    """Return whether several namespaces use a name that is not declared as theirs. audit.jq has the same rule."""
-    return len(namespaces) > 1 and not {*namespaces} <= {*owners.get(name, ())}

@@ -25,7 +25,7 @@ _MOST_WARNINGS = 10
 def unknown_service_warnings(settings: Settings, annotated: Collection[str] | KubectlError) -> list[str]:
     """Return the warnings. `annotated` are the services that Kubernetes knows, or why it did not answer."""
     if isinstance(annotated, KubectlError):
-        return [unchecked_warning(settings, str(annotated))]
+        return [unchecked_warning(settings, str(annotated))] if unknown_mentions(settings, ()) else []
     return [*service_warnings(settings, annotated)]
 
 

@@ -1,11 +1,11 @@
-"""Find the names that several namespaces use by accident: docs/applications.md, Who may use a name."""
+"""Find the names that have several users by accident: docs/applications.md, Who may use a name."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
-from consul_cluster.consul.name_owners import is_merged, name_owners
+from consul_cluster.consul.name_owners import name_owners
 from consul_cluster.operations.server import Server
 
 _NAMESPACE_META = "k8s-namespace"
@@ -15,7 +15,8 @@ def name_paths(settings: Mapping[str, Any]) -> dict[str, str]:
     """Return for each namespace the path of Consul's API that lists its services; none if no name can merge. Pure."""
     namespaces = _listed(settings, "clientNamespaces") or ()
     filters = {each: f'ServiceKind == "" and ServiceMeta["{_NAMESPACE_META}"] == "{each}"' for each in namespaces}
-    return {each: f"catalog/services?stale&filter={quote(own)}" for each, own in filters.items() if len(filters) > 1}
+    can_merge = len(filters) > 1 or settings.get("externalServices")
+    return {each: f"catalog/services?stale&filter={quote(own)}" for each, own in filters.items() if can_merge}
 
 
 def merged_names(server: Server, settings: Mapping[str, Any]) -> Iterator[str]:
@@ -24,7 +25,7 @@ def merged_names(server: Server, settings: Mapping[str, Any]) -> Iterator[str]:
     for namespace, path in name_paths(settings).items():
         for name in server.call(path):
             users[name].append(namespace)
-    judged = (judge_name(name, namespaces, settings) for name, namespaces in sorted(users.items()))
+    judged = filter(None, (judge_name(name, namespaces, settings) for name, namespaces in sorted(users.items())))
     return (f"The service {text}. {remedy}" for text, remedy in judged if remedy)
 
 
@@ -34,12 +35,18 @@ def namespaces_of(server: Server, name: str) -> set[str]:
     return {meta[_NAMESPACE_META] for meta in metas if meta and _NAMESPACE_META in meta}
 
 
-def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str]:
-    """Return who uses a name, and what to do; the latter is empty if nothing is wrong. Pure."""
-    text = f"{name} has instances in the namespaces {' and '.join(sorted(namespaces))}"
+def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str] | None:
+    """Return who uses a name, and what to do unless that is intended; None if it has only one user. Pure.
+
+    audit.jq has the same rule.
+    """
+    users = [*sorted(namespaces), *(["in externalServices"] if name in settings.get("externalServices", ()) else [])]
+    if len(users) < 2:
+        return None
+    text = f"{name} has instances in the namespace{'s' if len(namespaces) > 1 else ''} {' and '.join(users)}"
     if (logins := _listed(settings, "serviceLogins")) is None:
         return f"{text}; serviceLogins is a secret, so this may be intended", ""
-    if not is_merged(name, namespaces, name_owners(logins)):
+    if {*namespaces} <= {*name_owners(logins).get(name, ())}:
         return f"{text}, as serviceLogins declares", ""
     owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
     return f"{text}, so a call may reach any of them", (

@@ -75,6 +75,8 @@ def _objects(config: Mapping[str, Any], key: str) -> list[Mapping[str, Any]]:
         objects = json.loads(f"[{text}]")
     except json.JSONDecodeError as error:
         raise _refusal(key, f"its line {error.lineno} is not valid JSON: {error.msg}") from None
+    except RecursionError:
+        raise _refusal(key, "its JSON is nested too deeply") from None
     if not all(isinstance(each, dict) for each in objects):
         raise _refusal(key, "it must have JSON objects, without the brackets of a list")
     return objects

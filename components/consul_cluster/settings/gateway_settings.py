@@ -1,11 +1,12 @@
 """The settings of the gateways: into the mesh, out of it, and for peers. Pure."""
 
 import re
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from contextlib import suppress
 from ipaddress import ip_address
 from typing import Annotated, Any, Literal, Self, cast
 
-from pydantic import AfterValidator, BeforeValidator, model_validator
+from pydantic import AfterValidator, BeforeValidator, WrapValidator, model_validator
 
 from consul_cluster.settings.catalog_settings import ServiceName
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
@@ -55,8 +56,16 @@ def _is_route_host(text: str) -> bool:
     return not text or is_host_name(re.sub(":[1-9][0-9]{0,4}$", "", text))
 
 
-def _between(least: int, most: int) -> AfterValidator:
-    return only(lambda number: least <= number <= most, f"a number from {least} to {most}")
+def _between(least: int, most: int) -> WrapValidator:
+    """Return a validator that names the range also for a value that is not a number, such as 30s."""
+
+    def validate(value: Any, as_int: Callable[[Any], int]) -> int:
+        with suppress(ValueError):
+            if least <= (number := as_int(value)) <= most:
+                return number
+        raise Refusal(allowed=f"a whole number from {least} to {most}, without a unit")
+
+    return WrapValidator(validate)
 
 
 _RouteHost = Annotated[
@@ -178,7 +187,7 @@ class GatewaySettings(Topic):
             allowed="a map from names to {listeners, serviceType, externalTrafficPolicy, trustedProxies}, with 1 to "
             f"{_MOST_LISTENERS} listeners: {{port, routes, tlsSecret}} for HTTP, with routes {{host, path, service, "
             "timeoutSeconds}; or {port, service, tlsSecret} for TCP. serviceType is ClusterIP, NodePort or "
-            "LoadBalancer. Needs meshNamespaces, and Consul 1.19",
+            "LoadBalancer, and externalTrafficPolicy is Local or Cluster. Needs meshNamespaces, and Consul 1.19",
             change=Change("in place, restarts no agent; a change of ports or Secrets replaces the gateway's pods"),
             secret=False,
         ),
@@ -208,7 +217,7 @@ class GatewaySettings(Topic):
         Setting(
             purpose="The number and the size of each gateway's pods, and how slowly a rollout replaces them",
             allowed=f"a map from {TERMINATING_GATEWAY}, {MESH_GATEWAY} or a name in apiGateways to {{replicas, "
-            "autoscaled, resources, minReadySeconds, drainSeconds}",
+            "autoscaled, resources, minReadySeconds, drainSeconds}. autoscaled is true or false",
             change=Change("in place, restarts no agent; resources and drainSeconds replace the gateway's pods"),
             secret=False,
         ),

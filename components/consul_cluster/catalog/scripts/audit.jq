@@ -1,5 +1,5 @@
-# Print the keys whose entries in the catalog a round has not verified, and whether several namespaces use a name that they do not
-# share. The inputs are all nodes with their services and checks, and the file state.
+# Print the keys whose entries in the catalog a round has not verified, and whether a name has several users that do not
+# share it. The inputs are all nodes with their services and checks, and the file state.
 
 input as $nodes | input as $state
 | ([$nodes[] | select(.Node == env.NODE and (.PeerName // "") == "") | .Services[]?, .Checks[]?] | by_key | map_values(version)) as $live
@@ -7,5 +7,5 @@ input as $nodes | input as $state
     unverified: ($live + $state | keys | map(select($live[.] != $state[.].verified))),
     merged: ([$nodes[] | select((.PeerName // "") == "").Services[]? | select((.Kind // "") == "")
             | [.Service, (.Meta["k8s-namespace"] | values)] | select(length > 1)]
-        | unique | group_by(.[0]) | any(length > 1 and map(.[1]) - (.[0][0] | owners // []) != []))
+        | unique | group_by(.[0]) | any((length > 1 or (.[0][0] | is_external)) and map(.[1]) - (.[0][0] | owners // []) != []))
 }

@@ -19,4 +19,5 @@ def version: [length, (map(.ModifyIndex) | add)];
 # The namespaces that may use a name; null if the name is not reserved.
 def owners: "/\(.)" as $suffix | [env.OWNERS | split(" ")[] | select(endswith($suffix)) | split("/")[0]]
     | if . == [] then null else . - [""] end;
+def is_external: "/\(.)" | IN(env.OWNERS | split(" ")[]);
 def may_be_used_in($namespace): owners | . == null or any(. == $namespace);

@@ -75,9 +75,9 @@ def destination_steps(upstream: Upstream, settings: Json) -> Iterator[Finding]:
 
 
 def name_step(service: str, namespaces: Collection[str], settings: Json) -> Iterator[Finding]:
-    """Yield a finding if a service has instances in several namespaces."""
-    if len(namespaces) > 1:
-        yield Finding("name", *judge_name(service, namespaces, settings))
+    """Yield a finding if a service's name has several users."""
+    if judged := judge_name(service, namespaces, settings):
+        yield Finding("name", *judged)
 
 
 def _annotations(pod: Json) -> Json:

@@ -49,7 +49,7 @@ def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[st
     if not server.kubectl("get", sync, "--output=jsonpath={.status.readyReplicas}"):
         return f"{sync} is not ready", f"Read its log: kubectl -n {server.naming.namespace} logs {sync}"
     if problem := service_problems(server).get(f"{namespace}/{name}"):
-        return problem, "Correct the Service: docs/services.md. Until then, its instances stay as they are"
+        return problem, "Correct the Service: docs/services.md. Until then, Consul does not follow its endpoints"
     return f"{sync} follows the Service", ""
 
 

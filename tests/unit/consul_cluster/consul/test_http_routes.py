@@ -12,18 +12,22 @@ from consul_cluster.consul.mesh_entries import mesh_entries
 from consul_cluster.consul.service_entries import ServiceEntries, as_timeout, seconds_of
 from consul_cluster.naming import Naming
 from consul_cluster.operations.explain.gateway_steps import timeout_step
+from consul_cluster.settings import SettingsError
 from tests.support.parsed_settings import parse
 from tests.support.settings import as_config
 
 ROUTER = {"Kind": "service-router", "Name": "web"}
 RESOLVER = {"Kind": "service-resolver", "Name": "web"}
 DEFAULTS = {"Kind": "service-defaults", "Name": "web"}
+PROXIED = {"serviceType": "NodePort", "trustedProxies": ["10.0.0.0/20"]}
 TLS = {"terminatingGateway": {"web": {"serverName": "a.test", "caSecret": "ca"}}}
 
 
-def settings(*entries, seconds=0, **others):
+def settings(*entries, seconds=0, door=(), **others):
     listener = {"port": 80, "routes": [{"service": "web", "timeoutSeconds": seconds}]}
-    return parse(as_config({"apiGateways": {"door": {"listeners": [listener]}}, "configEntries": entries, **others}))
+    return parse(
+        as_config({"apiGateways": {"door": dict(door, listeners=[listener])}, "configEntries": entries, **others})
+    )
 
 
 def written(kind, *entries, **others):
@@ -53,6 +57,12 @@ def test_the_time_out_of_a_route(entries, seconds, expected):
     assert {key: seconds_of(value) for key, value in filters.get("TimeoutFilter", {}).items()} == expected
 
 
+@pytest.mark.parametrize("seconds", ["30s", 0.5, -1, 86401])
+def test_a_wrong_time_out_is_refused_with_the_range(seconds):
+    with pytest.raises(SettingsError, match=r"timeoutSeconds = .* a whole number from 0 to 86400"):
+        settings(seconds=seconds)
+
+
 def test_an_own_route_keeps_its_filters():
     own = {"headers": [{"set": {"X-Real-IP": "%REQ(cf-connecting-ip)%"}}], "timeout_filter": {"request_timeout": "5s"}}
     parsed = settings(route({"services": [{"name": "web"}], "filters": own}), RESOLVER | {"RequestTimeout": "1h"})
@@ -78,6 +88,9 @@ def test_a_splitter_is_added_only_where_the_gateway_would_answer_503():
     ("entries", "others", "message"),
     [
         ([ROUTER], {}, "ignores the service-router of web"),
+        ([], {"door": PROXIED}, ""),
+        ([], {"door": PROXIED | {"trustedProxies": ["::/0"]}}, "with ::/0, a visitor"),
+        ([], {"door": PROXIED | {"externalTrafficPolicy": "Cluster"}}, "Write Local"),
         ([], {"seconds": 60}, "after 15 s. Raise LocalRequestTimeoutMs"),
         ([DEFAULTS | {"LocalRequestTimeoutMs": 60000}], {"seconds": 60}, ""),
         ([], TLS | {"externalServices": {"web": ["a.test:443"]}}, "the caller's Host instead of a.test"),

@@ -23,6 +23,7 @@ CLUSTERS = "envoy_extra_static_clusters_json"
         ('{\n"a": }', "its line 2"),
         ("[{}]", "it must have JSON objects"),
         ("{},{}", "it has several"),
+        pytest.param("[" * 9999, "its (JSON is nested|line 1)", id="deep"),
     ],
 )
 def test_a_wrong_value_is_refused_with_its_key(value, message):
