@@ -61,7 +61,7 @@ def test_the_example_follows_its_pods(stack: Stack, shop: Consul, consul: Consul
     shop.kubectl("rollout", "status", "deployment/cart")
     pods = sorted(f"{each['status']['podIP']}:8080" for each in shop.objects("pods", "--selector=app=cart"))
     wait_for("both pods", lambda: addresses(consul, "cart") == pods, 10)
-    assert "2 of the 2 instances of cart are healthy" in explained(stack, "shop/service/cart")
+    assert "2 of the 2 instances of cart in shop are healthy" in explained(stack, "shop/service/cart")
     shop.kubectl("delete", *example)
     wait_for("no instance", lambda: not addresses(consul, "cart", ""), 10)
 

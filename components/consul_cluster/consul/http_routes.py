@@ -13,7 +13,7 @@ from consul_cluster.settings.mesh_rule_settings import key_in, list_in, value_in
 _OF_CONNECTION = "%DOWNSTREAM_DIRECT_REMOTE_ADDRESS_WITHOUT_PORT%"
 _LAST_FORWARDED = "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"
 
-_WHOLE_LIST = "x-original-forwarded-for"
+_ORIGINAL_FORWARDED_FOR = "x-original-forwarded-for"
 
 # By default, Envoy ends a request that has had no data for so long.
 _IDLE_SECONDS = 300
@@ -71,9 +71,12 @@ def _address_filter(own: list[Any], *, proxied: bool) -> dict[str, Any]:
     address = _LAST_FORWARDED if proxied else _OF_CONNECTION
     values = {"x-forwarded-for": address, "x-real-ip": address}
     if proxied:
-        values[_WHOLE_LIST] = "%REQ(x-forwarded-for)%"
+        values[_ORIGINAL_FORWARDED_FOR] = "%REQ(x-forwarded-for)%"
     changes = [value_in(each, "Set") for each in own]
     removed = {str(header).lower() for each in own for header in list_in(each, "Remove")}
     free = (key for key in values if key not in removed and not any(value_in(each, key) for each in changes))
     # Envoy removes headers before it sets any.
-    return {"Set": {key: values[key] for key in free}, "Remove": ["forwarded", "x-envoy-external-address", _WHOLE_LIST]}
+    return {
+        "Set": {key: values[key] for key in free},
+        "Remove": ["forwarded", "x-envoy-external-address", _ORIGINAL_FORWARDED_FOR],
+    }

@@ -49,7 +49,7 @@ _LISTENER_DRAIN_SECONDS = 3600
 
 # Envoy should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
 _REQUESTS_PER_MIB = 10
-_DEFAULT_REQUESTS = 1024
+_LEAST_REQUESTS = 1024  # Envoy's default
 _WITHOUT_LIMIT = 1_000_000
 
 
@@ -103,7 +103,7 @@ def most_requests(resources: Resources) -> int:
     """Return how many open requests, each with its own connection, fit into Envoy's memory."""
     if not (memory := resources.limits.memory):
         return _WITHOUT_LIMIT
-    return max(_DEFAULT_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
+    return max(_LEAST_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
 
 
 def envoy_bootstrap(tracing: Tracing) -> dict[str, Any]:

@@ -265,7 +265,7 @@ def _merged_name_alert(naming: Naming) -> dict[str, Any]:
         f"count({_lookups(naming, MERGED_LOOKUP)})",
         minutes=5,
         severity="warning",
-        summary="several namespaces register a service with the same name, so each gets calls for the others",
+        summary="a namespace uses the service name of another one, or of externalServices, so calls reach either",
         action="`consul-cluster status` names the service. Rename it, or list its owners in serviceLogins.",
         page="commands/catalog/services",
     )

@@ -1,4 +1,4 @@
-"""Find the names that have several users by accident: docs/applications.md, Who may use a name."""
+"""Find the names that are shared by accident: docs/applications.md, Who may use a name."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
@@ -36,14 +36,14 @@ def namespaces_of(server: Server, name: str) -> set[str]:
 
 
 def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str] | None:
-    """Return who uses a name, and what to do unless that is intended; None if it has only one user. Pure.
+    """Return who uses a name, and what to do unless that is intended; None if it has one source. Pure.
 
-    audit.jq has the same rule.
+    A source is a namespace, or externalServices. audit.jq has the same rule.
     """
-    users = [*sorted(namespaces), *(["in externalServices"] if name in settings.get("externalServices", ()) else [])]
-    if len(users) < 2:
+    sources = [*sorted(namespaces), *(["in externalServices"] if name in settings.get("externalServices", ()) else [])]
+    if len(sources) < 2:
         return None
-    text = f"{name} has instances in the namespace{'s' if len(namespaces) > 1 else ''} {' and '.join(users)}"
+    text = f"{name} has instances in the namespace{'s' if len(namespaces) > 1 else ''} {' and '.join(sources)}"
     if (logins := _listed(settings, "serviceLogins")) is None:
         return f"{text}; serviceLogins is a secret, so this may be intended", ""
     if {*namespaces} <= {*name_owners(logins).get(name, ())}:

@@ -1,5 +1,5 @@
-# Print the keys whose entries in the catalog a round has not verified, and whether a name has several users that do not
-# share it. The inputs are all nodes with their services and checks, and the file state.
+# Print the keys whose entries in the catalog a round has not verified, and whether a name is shared by accident, as in
+# merged_names.py. The inputs are all nodes with their services and checks, and the file state.
 
 input as $nodes | input as $state
 | ([$nodes[] | select(.Node == env.NODE and (.PeerName // "") == "") | .Services[]?, .Checks[]?] | by_key | map_values(version)) as $live

@@ -75,7 +75,7 @@ def destination_steps(upstream: Upstream, settings: Json) -> Iterator[Finding]:
 
 
 def name_step(service: str, namespaces: Collection[str], settings: Json) -> Iterator[Finding]:
-    """Yield a finding if a service's name has several users."""
+    """Yield a finding if a service has instances from several sources."""
     if judged := judge_name(service, namespaces, settings):
         yield Finding("name", *judged)
 
@@ -240,13 +240,13 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     # The terminating gateway stays a healthy endpoint of a service that has lost its instances.
     if upstream.name in facts.settings.get("terminatingGateway", ()) and _is_plain(upstream) and not upstream.instances:
-        return unregistered(upstream.name, facts.settings)
+        return no_healthy_instance(upstream.name, facts.settings)
     return f"the application must call {upstream.name} at {address}", ""
 
 
-def unregistered(service: str, settings: Json) -> tuple[str, str]:
+def no_healthy_instance(service: str, settings: Json) -> tuple[str, str]:
     """Return the text and the remedy for a service behind a gateway that has no healthy instance."""
-    remedy = "Check the name, and register the service"
+    remedy = "Check the name, and that the service is registered and ready"
     if settings.get("serviceNamespaceSuffix"):
         remedy += ". With serviceNamespaceSuffix, a Service has the name NAME-NAMESPACE"
     return f"{service} has no healthy instance", remedy

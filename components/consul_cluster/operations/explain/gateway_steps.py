@@ -15,7 +15,7 @@ from consul_cluster.operations.explain.findings import (
     endpoints_step,
     intention_step,
     logs,
-    unregistered,
+    no_healthy_instance,
 )
 from consul_cluster.operations.gateway_routes import refusal, routes_of, services_of
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -44,7 +44,7 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     if only and only not in services and gateway != MESH_GATEWAY:
         yield Finding("upstream", f"{own} has no route to {only}", "Add it to the gateway's setting: docs/gateways.md")
     clusters, entries = envoy_clusters(server, pods[0]), live_entries(server)
-    # These concern only some calls, and must not hide a service that gets none.
+    # explain stops at the first fault, so those that affect only some calls come last.
     last: list[Finding] = []
     for service in [only] if only else sorted(set(services)):
         upstream = upstream_of(server, settings, own, service, clusters)
@@ -54,7 +54,7 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
                 yield Finding("upstream", f"no healthy instance of {service} is in the mesh", remedy)
             yield Finding("intention", *intention_step(own, upstream))
         elif not upstream.instances:
-            yield Finding("upstream", *unregistered(service, settings))
+            yield Finding("upstream", *no_healthy_instance(service, settings))
         yield Finding("endpoints", *endpoints_step(pods[0], upstream))
         if gateway == TERMINATING_GATEWAY and settings["terminatingGateway"][service].get("caSecret"):
             yield Finding("tls", *_verified(server, pods, service))
@@ -84,8 +84,8 @@ def timeout_step(service: str, rules: Sequence[Json], entries: ServiceEntries, c
     # A short time-out that somebody has chosen is a fault only if it ends requests.
     if any((each or DEFAULT_SECONDS) < allowed and (count or not each) for each in given):
         return text, (
-            f"The service's own time-out is {in_words(allowed)}. Unless you want less here, raise timeoutSeconds "
-            "or the TimeoutFilter of the shorter routes, and run pulumi up: docs/gateways.md"
+            f"The service's own time-out is {in_words(allowed)}. Unless a shorter one is intended, raise "
+            "the route's timeoutSeconds or TimeoutFilter, and run pulumi up: docs/gateways.md"
         )
     return text, ""
 

@@ -58,5 +58,5 @@ def _instances(checks: Sequence[Json], namespace: str, name: str) -> tuple[str, 
     if not checks:
         return "the catalog has none", f"Check the selector and the ports, or the load balancer's address: {slices}"
     healthy = sum(check["Status"] == "passing" for check in checks)
-    text = f"{healthy} of the {len(checks)} instances of {checks[0]['ServiceName']} are healthy in {namespace}"
+    text = f"{healthy} of the {len(checks)} instances of {checks[0]['ServiceName']} in {namespace} are healthy"
     return text, "" if healthy else f"Make a pod of the Service ready: {slices}"
