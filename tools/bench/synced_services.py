@@ -13,7 +13,7 @@ from typing import Any
 import httpx
 from rich.console import Console
 
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul, ready, wait_for
 from tests.support.dev_agent import in_background
 from tests.support.services import endpoints, service, sync_pods
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
@@ -77,11 +77,15 @@ def _figures(api: httpx.Client, consul: Consul, rounds: int, console: Console) -
     pods = sync_pods(consul)
     peak = max(int(consul.run(pod, "sh", "-c", _PEAK)) for pod in pods) / 2**20
     restarts = sum(pod["status"]["containerStatuses"][0]["restartCount"] for pod in pods.values())
+    console.print(f"{_TOTAL} endpoints: a new pod")
+    with _busy(api):
+        replacement = _replace(consul, min(pods))
     return [
         Figure("a change in a quiet namespace arrives, median", aim="≤ 2 s", samples=delays[_QUIET]),
         Figure("a change in the busy namespace arrives, median", aim="≤ 2 s", samples=delays[_BUSY]),
         Figure("the slowest change", aim="≤ 2 s", samples=[max(map(max, delays.values()))]),
         Figure("the first registration of all endpoints", samples=[registration]),
+        Figure("busy: a deleted pod has a ready replacement", samples=[replacement]),
         Figure("busy: a pod's processor time", unit="ms/s", samples=[busy[pod].rate_since(idle[pod]) for pod in pods]),
         Figure(
             "idle: a pod's processor time", unit="ms/s", samples=[idle[pod].rate_since(before[pod]) for pod in pods]
@@ -164,6 +168,14 @@ def _delay(api: httpx.Client, consul: Consul, namespace: str, *, ready: bool) ->
         started = time.monotonic()
         _toggle(api, namespace, "app0", 0, ready=ready)
         arrival.result()
+    return time.monotonic() - started
+
+
+def _replace(consul: Consul, pod: str) -> float:
+    """Delete a pod of the sync, and return the seconds until two are ready."""
+    started = time.monotonic()
+    consul.kubectl("delete", "pod", pod)
+    wait_for("two ready pods", lambda: sum(map(ready, sync_pods(consul).values())) == 2, 300)
     return time.monotonic() - started
 
 

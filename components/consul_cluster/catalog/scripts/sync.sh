@@ -185,6 +185,17 @@ round() {
         head -n 1 plan >next && mv next state && write_plan
 }
 
+# `give_way FILE…`: put back the keys that needed a write, and leave the next second to the other pod, which has the same work.
+# The other keys are done: beside a busy Service, the backlog would otherwise never end.
+give_way() {
+    local file unwritten
+    unwritten=$(jq --raw-output '[to_entries[] | select(.value.verified == false).key] | join(" ")' state)
+    for file; do
+        if among "${file#*/}" "$unwritten" && [ ! -e "changed/${file#*/}" ]; then true >"$file"; fi
+    done
+    sleep 1
+}
+
 # `settle FILE…`: take keys out of their queues for a round, and put them back if it does not succeed. Keys that fail must not
 # stay at the head of the backlog.
 settle() {
@@ -193,11 +204,12 @@ settle() {
     for file; do among "${file#*/}" "$keys" || keys="$keys ${file#*/}"; done
     # shellcheck disable=SC2086 # A list of words.
     round $keys && return
-    if [ $? = "$OVERTAKEN" ]; then touch "$@"; else for file; do true >"changed/${file#*/}"; done; fi
+    [ $? != "$OVERTAKEN" ] || { give_way "$@"; return; }
+    for file; do true >"changed/${file#*/}"; done
     return 1
 }
 
-# Make rounds for all changed keys, and for a few of the backlog. Fail if a round must be repeated.
+# Make rounds for all changed keys, and for a few of the backlog. Fail if a round has failed.
 drain() {
     local file result=0
     set --

@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from consul_cluster.catalog.sync import sync_command, sync_environment
 from consul_cluster.naming import Naming
 from tests.support.graph import development
-from tests.support.image import image_command
+from tests.support.image import image_command, run_in_image
 
 *_, FUNCTIONS, INSTANCES, TRANSACTIONS, _ = sync_command()
 SETTINGS = development(
@@ -94,3 +94,15 @@ def test_an_instance_without_a_port_is_written_once() -> None:
     instance = {"ID": "shop.web.a", "Service": "a", "Address": "10.0.0.1"}
     now = {"shop.web": {"instances": [instance | {"Port": 0}]}}
     assert jq(FUNCTIONS + TRANSACTIONS, now, {"Node": {}, "Services": [instance]}, [], {})[1:] == []
+
+
+def test_an_overtaken_round_repeats_only_the_keys_that_needed_a_write(tmp_path):
+    state = {"a.busy": {"verified": False}, "a.new": {"verified": False}, "a.right": {"verified": [2, 9]}}
+    (tmp_path / "state").write_text(json.dumps(state))
+    overtaken = """round() { return "$OVERTAKEN"; }
+        cd "$WORK"; mkdir changed backlog
+        touch changed/a.busy backlog/a.busy backlog/a.new backlog/a.right backlog/a.empty
+        drain && echo */a.*"""
+    shell, option, program, *arguments = sync_command()
+    command = [shell, option, program.rstrip().removesuffix("main") + overtaken, *arguments]
+    assert run_in_image(tmp_path, command, {"WORK": str(tmp_path)}) == (0, "backlog/a.new changed/a.busy\n")
