@@ -20,7 +20,7 @@ from consul_cluster.jobs.script_job import Script, script_pod
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
-from consul_cluster.kubernetes.pod import ACCOUNT_DIR, node_spread
+from consul_cluster.kubernetes.pod import ACCOUNT_DIR, node_spread, prefer_apart
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 from consul_cluster.naming import Naming
@@ -91,7 +91,8 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
     template: Any = script_pod(name, cluster, files, script, "Always")
     # Unlike a required anti-affinity, this also lets both pods run in a cluster with one node.
     spread = {**node_spread(labels, required=True), "match_label_keys": ["pod-template-hash"]}
-    template["spec"]["topology_spread_constraints"] = [spread]
+    # kube-score asks for an anti-affinity as well.
+    template["spec"] |= {"topology_spread_constraints": [spread], "affinity": prefer_apart(labels)}
     create_deployment(
         name,
         cluster.metadata(name),

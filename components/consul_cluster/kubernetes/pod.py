@@ -4,8 +4,10 @@ from collections.abc import Mapping
 
 import pulumi
 from pulumi_kubernetes.core.v1 import (
+    AffinityArgsDict,
     ContainerArgsDict,
     EnvVarArgsDict,
+    PodAffinityTermArgsDict,
     PodSecurityContextArgsDict,
     PodSpecArgsDict,
     ResourceRequirementsArgsDict,
@@ -13,6 +15,7 @@ from pulumi_kubernetes.core.v1 import (
     TolerationArgsDict,
     TopologySpreadConstraintArgsDict,
     VolumeArgsDict,
+    WeightedPodAffinityTermArgsDict,
 )
 
 from consul_cluster.settings import ResourceAmounts, Resources, Settings, Toleration
@@ -69,6 +72,16 @@ def pod_spec(
     if settings.tolerations:
         spec["tolerations"] = [_toleration(toleration) for toleration in settings.tolerations]
     return spec
+
+
+def prefer_apart(labels: Mapping[str, str]) -> AffinityArgsDict:
+    """Return the affinity that prefers nodes without a pod with these labels."""
+    term: PodAffinityTermArgsDict = {
+        "topology_key": "kubernetes.io/hostname",
+        "label_selector": {"match_labels": labels},
+    }
+    weighted: WeightedPodAffinityTermArgsDict = {"weight": 100, "pod_affinity_term": term}
+    return {"pod_anti_affinity": {"preferred_during_scheduling_ignored_during_execution": [weighted]}}
 
 
 def node_spread(labels: Mapping[str, str], *, required: bool) -> TopologySpreadConstraintArgsDict:

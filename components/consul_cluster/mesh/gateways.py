@@ -4,7 +4,7 @@ from pathlib import Path
 from typing import Any
 
 import pulumi
-from pulumi_kubernetes.core.v1 import PodAffinityTermArgsDict, PodSpecArgsDict, VolumeArgsDict
+from pulumi_kubernetes.core.v1 import PodSpecArgsDict, VolumeArgsDict
 
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
@@ -19,7 +19,7 @@ from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, variables
+from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command, most_requests
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
@@ -73,12 +73,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
         name, size = naming.gateway(gateway), settings.gateway_pods.get(gateway, GatewayPods())
         labels = naming.workload_labels(name)
         pods = with_extra({"labels": labels | MESH_LABELS, "annotations": annotations}, settings.extra_metadata.pods)
-        apart: PodAffinityTermArgsDict = {
-            "label_selector": {"match_labels": labels},
-            "topology_key": "kubernetes.io/hostname",
-        }
-        spread = {"preferred_during_scheduling_ignored_during_execution": [{"weight": 100, "pod_affinity_term": apart}]}
-        spec: Any = {**_pod(gateway, size, cluster, acl), "affinity": {"pod_anti_affinity": spread}}
+        spec: Any = {**_pod(gateway, size, cluster, acl), "affinity": prefer_apart(labels)}
         limit = f"{_ROLLOUT_SECONDS + _ROLLOUT_STEPS * size.min_ready_seconds}s"
         own = pulumi.ResourceOptions(
             # Peers must not learn of an address that no load balancer has.
