@@ -1,5 +1,6 @@
 """The servers' liveness probe finds the deadlock of a real Consul after a restore (agents/README.md)."""
 
+import os
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
@@ -14,7 +15,7 @@ from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 
-ALIVE = shell(SCRIPTS / "alive.sh", "/no/log", "/no/file", "0")
+ALIVE = shell(SCRIPTS / "alive.sh", "/no/log", "/no/file", str(os.getpid()))
 CALLERS = 8
 
 
@@ -52,5 +53,5 @@ def test_a_deadlocked_server_is_not_alive_although_it_names_the_leader(tmp_path:
 
         with new_queries(agent):
             wait_for("deadlock", hangs_after_restores, 240)
-        assert agent.run(ALIVE, {})[0] == 1
+        wait_for("failed probe", lambda: agent.run(ALIVE, {})[0] == 1, 20)
         assert agent.api.get("status/leader").json()

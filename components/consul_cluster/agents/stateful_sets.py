@@ -33,7 +33,7 @@ from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.protection import protected
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.kubernetes.scripts import shell, with_library
 from consul_cluster.settings import Settings
 from consul_cluster.storage import Storage
 
@@ -42,8 +42,11 @@ from consul_cluster.storage import Storage
 _VOTE_PROBES = 1800
 _VOTE_TIMEOUT_SECONDS = 3
 
-# More than the script gives the agent for its answer.
-_ALIVE_TIMEOUT_SECONDS = 5
+# The script gives the agent 4 s. On an overloaded node, the script itself can need much longer.
+_ALIVE_TIMEOUT_SECONDS = 60
+
+# A client is the first process of its container, so the ID of its parent is 0.
+_CLIENT_IS_ALIVE = ["sh", "-c", with_library("require_life / 0")]
 
 # A deadlocked server does not end after SIGTERM. This is enough to hand over leadership (stop.sh).
 _HUNG_GRACE_SECONDS = 30
@@ -164,7 +167,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         command=shell(SCRIPTS / "start_client.sh"),
         startup={**CLIENT_ANSWERS, "period_seconds": 1, "failure_threshold": _START_PROBES},
         readiness=HAD_SERVER,
-        liveness=CLIENT_ANSWERS,
+        liveness={"exec_": {"command": _CLIENT_IS_ALIVE}, "timeout_seconds": _ALIVE_TIMEOUT_SECONDS},
         ports={},
         data={"name": "data", "mount_path": agent_config.DATA_DIR},
         addresses=naming.client_addresses if settings.stable_clients else None,
@@ -177,7 +180,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             **cluster.update.environment,
             **_removed_cas(cluster),
         },
-        # A client syncs eight files for each registration in the mesh, one registration at a time. Clients that do not
+        # A client syncs several files for each registration, one registration at a time. Clients that do not
         # keep their identity have the disk, on which their ID outlasts a restart of the node.
         volumes=[{"name": "data", "empty_dir": {"medium": "Memory"} if settings.stable_clients else {}}],
         min_ready_seconds=settings.client_min_ready_seconds,

@@ -11,6 +11,18 @@ fail() { printf '%s\n' "$@"; exit 1; }
 # `pause SECONDS`: sleep in the background, because a shell handles a signal only between two foreground commands.
 pause() { sleep "$1" & wait $!; }
 
+# `random_below NUMBER`
+random_below() { echo $((0x$(head -c 8 /dev/urandom | sha256sum | cut -c -7) % $1)); }
+
+# `back_off STEP SECONDS`: pause for 50 to 100 % of a time that starts at 0.25 s and doubles with each step, up to SECONDS.
+back_off() {
+    local steps="$1" ms=250
+    while [ "$steps" -gt 0 ] && [ "$ms" -lt "${2}000" ]; do steps=$((steps - 1)) ms=$((ms * 2)); done
+    [ "$ms" -lt "${2}000" ] || ms=${2}000
+    ms=$((ms - $(random_below $((ms / 2)))))
+    pause "$((ms / 1000)).$((ms / 100 % 10))$((ms / 10 % 10))"
+}
+
 # `one_line TEXT`
 one_line() { printf %s "$1" | tr -s '\n\t ' '   ' | sed 's/^ //; s/ $//'; }
 
@@ -72,6 +84,15 @@ request() {
 
 # `listens URL`: succeed if there is any answer.
 listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
+
+# `require_life PATH PARENT`: exit unless the agent answers, or is only busy: for a second, one of its threads always runs or waits for
+# a processor. The threads of a deadlocked agent sleep. PARENT is the ID of its parent process.
+require_life() {
+    curl --silent --max-time 4 --output /dev/null "$CONSUL_HTTP_ADDR$1" || for _ in 1 2 3 4 5; do
+        grep -qs "(consul) R $2 " /proc/[0-9]*/task/*/stat || fail "The agent does not answer"
+        sleep 0.2
+    done
+}
 
 # `call PATH [OPTION…]`
 call() {

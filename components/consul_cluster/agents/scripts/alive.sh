@@ -16,7 +16,7 @@ is_incomplete() {
 main() {
     local log="$1" start="$2" process="$3" file
     # A stale read needs no leader. Any answer counts: after a restore, Consul may refuse the anonymous token.
-    curl --silent --max-time 4 --output /dev/null "$CONSUL_HTTP_ADDR/v1/health/service/consul?stale" || fail "The agent does not answer"
+    require_life "/v1/health/service/consul?stale" "$process"
     # Only a file that this agent has created counts, and a new file changes its directory.
     [ "$log" -nt "$start" ] || return 0
     for file in "$log"/*.wal; do

@@ -10,6 +10,7 @@ import pytest
 
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
+from tests.support.dev_agent import in_background
 from tests.support.image import run_in_image
 from tests.support.scripts import CLOCK_START, write_program
 
@@ -64,6 +65,15 @@ def test_a_server_is_alive_while_it_answers(log: Path) -> None:
 
 def test_a_server_that_does_not_answer_is_not_alive(log: Path) -> None:
     assert probe(log, answer="exit 28") == (1, "The agent does not answer\n", False)
+
+
+@pytest.mark.parametrize(("work", "code"), [("while :; do :; done", 0), ("read -r _", 1)], ids=["busy", "deadlocked"])
+def test_a_server_that_is_too_busy_to_answer_is_alive(tmp_path: Path, work: str, code: int) -> None:
+    write_program(tmp_path, "curl", "exit 28")
+    write_program(tmp_path, "consul", work)
+    with in_background([tmp_path / "consul"], stdin=subprocess.PIPE):
+        command = shell(SCRIPT, "/no/log", "/no/file", str(os.getpid()))
+        assert run_in_image(tmp_path, command, {"CONSUL_HTTP_ADDR": URL})[0] == code
 
 
 # XFS keeps nothing of a file for which there is not enough space, ext4 as much as there was.

@@ -10,6 +10,8 @@ from consul_cluster.kubernetes.scripts import shell
 from tests.support.autopilot import fake_curl
 from tests.support.image import run_in_image
 
+LEADER = {"Leader": True, "LastIndex": 7}
+
 
 def has_started(
     folder: Path, *, committed: int = 7, pending: int = 1, voter: bool = True, refuses: str = "false"
@@ -19,7 +21,7 @@ def has_started(
         (folder / name).write_text("b")
     answers = {
         "*/agent/self": {"Stats": {"raft": {"commit_index": str(committed), "fsm_pending": str(pending)}}},
-        "*/raft/configuration": {"Servers": [{"Node": "consul-1", "ID": "b", "Voter": voter}]},
+        "*/raft/configuration": {"Servers": [{"Node": "consul-1", "ID": "b", "Voter": voter}, LEADER]},
     }
     fake_curl(folder, {url: f"echo '{json.dumps(body)}'" for url, body in answers.items()}, f"! {refuses} || exit 22")
     files = {"MANAGEMENT_TOKEN_FILE": "token", "VOTER_FILE": "voter", "NODE_ID_FILE": "node-id"}
@@ -32,6 +34,7 @@ def has_started(
 def test_a_server_has_started_when_it_votes_and_has_applied_the_log(tmp_path: Path) -> None:
     assert not has_started(tmp_path, voter=False)
     assert not has_started(tmp_path, committed=0)
+    assert not has_started(tmp_path, committed=6)
     assert not has_started(tmp_path, pending=2)
     assert has_started(tmp_path)
 
