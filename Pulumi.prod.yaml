@@ -8,9 +8,8 @@ config:
   consul-cluster:serverResources:
     requests: { cpu: 500m, memory: 1Gi, ephemeralStorage: 256Mi }
     limits: { cpu: "4", memory: 2Gi, ephemeralStorage: 4Gi }
-  # Run at least three clients, and at least one for every 100 pods. On two cores, these ten pass the benchmark with 300 simulated pods
-  # in the mesh, and fail it with 1,000: docs/capacity.md.
-  consul-cluster:clientReplicas: 10
+  # Run at least three clients, and at least one for every 100 registered pods outside the mesh: docs/capacity.md.
+  consul-cluster:clientReplicas: 3
   consul-cluster:clientResources:
     requests: { cpu: 100m, memory: 256Mi, ephemeralStorage: 128Mi }
     limits: { cpu: "2", memory: 512Mi, ephemeralStorage: 512Mi }

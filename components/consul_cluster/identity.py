@@ -42,6 +42,9 @@ PEER_WATCH = "peer-watch"
 SYNC = "sync"
 """The role of the pod that registers Services and external services, which has an ACL token like an agent."""
 
+MESH_SYNC = "mesh-sync"
+"""The role of the pods that keep the health of the mesh's instances, which have an ACL token like an agent."""
+
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""
 

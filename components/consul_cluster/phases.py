@@ -45,6 +45,7 @@ from consul_cluster.kubernetes.service_accounts import create_service_accounts
 from consul_cluster.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.mesh.gateways import create_gateways
 from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
+from consul_cluster.mesh.mesh_sync import create_mesh_sync
 from consul_cluster.mesh.official_chart import create_chart_secret
 from consul_cluster.mesh.tracing import create_tracing_check
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
@@ -206,8 +207,9 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, opts)
     create_chart_secret(cluster, authority, issued, opts)
     create_ui_ingress(cluster, authority, agents.servers, opts)
-    # No pod joins the mesh before its ports are closed.
-    closed = steps.next(healthy, *create_mesh(cluster, opts))
+    # No pod joins the mesh before its ports are closed, and the mesh sync runs.
+    mesh = create_mesh(cluster, opts)
+    closed = steps.next(healthy, *mesh, *create_mesh_sync(cluster, agents.files, acl, steps.next(healthy, *mesh)))
     envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
     create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)
     create_cluster_dns(cluster, base.services, steps.next(healthy))

@@ -22,7 +22,13 @@ from tests.support.mesh import (
     settings_of,
     with_mesh,
 )
-from tests.support.mesh_changes import clients_restarted, mesh_ca_rotated, rotated
+from tests.support.mesh_changes import (
+    clients_restarted,
+    each_killed_as_leader,
+    mesh_ca_rotated,
+    rotated,
+    servers_restarted,
+)
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, restricted_namespace, running
 from tests.support.services import apply
@@ -135,7 +141,7 @@ def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scen
     assert scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname") == pods
 
 
-def test_a_gateway_listens_at_its_loopback_and_reaches_no_server(scene: Scene) -> None:
+def test_a_gateway_listens_at_its_loopback_and_does_not_reach_the_servers_api(scene: Scene) -> None:
     def answer(deployment: str, url: str) -> str:
         sidecar = f"--container={container_name(Naming('consul', NAMESPACE))}"
         return scene.consul.kubectl("exec", f"deployment/{deployment}", sidecar, "--", *CURL, "-k", url, check=False)
@@ -175,8 +181,6 @@ def test_a_gateway_that_serves_nothing_is_not_healthy(scene: Scene) -> None:
     )
     assert (states(consul, DEPLOYMENTS[1]), instances(consul, "terminating_gateway")) == ([False, False], [])
     consul.consul(*policy, stdin=rules)
-    # A client keeps what Consul has told it for a token.
-    clients_restarted(scene)
     gateways_replaced(scene)
 
 
@@ -209,6 +213,8 @@ CHANGES: dict[str, Callable[[Scene], object]] = {
     "change of routes": listener_and_route_added_and_removed,
     "each client killed": client_killed,
     "each client restarted": clients_restarted,
+    "each server killed as the leader": each_killed_as_leader,
+    "each server restarted": servers_restarted,
     "rotation of the tokens": rotated("tokens"),
     "rotation of the CA": rotated("ca"),
     "rotation of the mesh's CA": mesh_ca_rotated,

@@ -66,7 +66,8 @@ def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
         yield namespace
     stack.configure(before)
     assert "meshNamespaces loses mesh: the ports" in stack.up()
-    assert namespace.objects("networkpolicies") == []
+    assert namespace.objects("networkpolicies,services") == []
+    assert "mesh" not in Consul(stack.kubeconfig, E2E_NAMESPACE).run("consul-0", "consul", "catalog", "nodes")
 
 
 def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> None:
@@ -106,9 +107,11 @@ def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, cons
 def test_a_rollout_and_a_restart_of_the_clients_drop_no_call(mesh: Consul, consul: Consul) -> None:
     with caller_and_stores(mesh, replicas=1), no_call_fails(mesh):
         assert instances(consul, "caller-sidecar-proxy") == []
-        # Each of the two sidecars moves. The rollout shows that the caller's Envoy has followed.
+        wait_for("instance", lambda: healthy_proxies(consul, "store"))
+        before = instances(consul, "store-sidecar-proxy")
         consul.kubectl("rollout", "restart", "statefulset/consul-client")
         consul.kubectl("rollout", "status", "statefulset/consul-client")
+        assert instances(consul, "store-sidecar-proxy") == before
         roll_out(mesh)
 
 
@@ -130,8 +133,8 @@ def test_an_open_connection_outlasts_new_certificates(mesh: Consul, consul: Cons
     with running(mesh, account("echo"), account("batch"), echo, application("batch", IDLE, mesh="echo:5432")):
         mesh.run("batch", "sh", "-c", holding)
         wait_for("first answer", answers)
-        consul.kubectl("rollout", "restart", "statefulset/consul-client")
-        consul.kubectl("rollout", "status", "statefulset/consul-client")
+        consul.kubectl("rollout", "restart", "statefulset/consul")
+        consul.kubectl("rollout", "status", "statefulset/consul", timeout=300)
         before = answers()
         wait_for("answers for 10 s more", lambda: answers() > before + 50)
 

@@ -1,13 +1,17 @@
 """No call through the mesh fails during a fault or a change, and Envoy gets updates afterwards: docs/faults.md."""
 
+import json
+import re
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
+from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
 import pytest
 
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from tests.support.applications import instances
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
@@ -15,13 +19,15 @@ from tests.support.mesh import (
     STORES,
     caller_and_stores,
     entries_of,
+    envoy_metrics,
     healthy_proxies,
     no_call_fails,
     prepare,
     roll_out,
+    wait_for_answers,
     with_mesh,
 )
-from tests.support.mesh_changes import clients_restarted, mesh_ca_rotated, rotated
+from tests.support.mesh_changes import clients_restarted, each_killed_as_leader, mesh_ca_rotated, rotated
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -69,25 +75,27 @@ def wait_for_stores(consul: Consul) -> None:
     wait_for("two of each store", lambda: all(len(healthy_proxies(consul, store)) == 2 for store in STORES.values()))
 
 
-def callers_clients(scene: Scene) -> list[str]:
-    return [each["Node"]["Node"] for each in instances(scene.consul, "caller", "")]
+def callers_server(scene: Scene) -> str:
+    """Return the server that has a connection from the caller's Envoy."""
+    address = IPv4Address(Consul(scene.cluster.kubeconfig, "mesh").address("caller")).packed[::-1].hex().upper()
+    established = re.compile(f":{GRPC_TLS_PORT:X} {address}:.... 01")
+    return next(pod for pod in server_names(3) if established.search(scene.consul.run(pod, "cat", "/proc/net/tcp")))
 
 
-def client_frozen(scene: Scene) -> None:
-    """Make the sidecar move while its client keeps Envoy's stream open."""
-    (client,) = callers_clients(scene)
-    container = (scene.cluster, NAMESPACE, client, "consul")
-    faults.freeze(*container)
+def frozen(scene: Scene, pod: str, seconds: int = 0) -> None:
+    """Freeze a pod, wait so long, and replace the stores while it is frozen."""
+    faults.freeze(scene.cluster, NAMESPACE, pod)
     try:
-        wait_for("another client", lambda: len({*callers_clients(scene)} - {client}) == 1)
+        time.sleep(seconds)
+        roll_out(Consul(scene.cluster.kubeconfig, "mesh"))
     finally:
-        faults.thaw(*container)
-    services = ("sh", "-c", "sed 's/^/X-Consul-Token: /' | curl --silent --fail -H @- 127.0.0.1:8500/v1/agent/services")
-    wait_for(
-        "end of the old registration",
-        lambda: "caller" not in scene.consul.run(client, *services, stdin=scene.consul.token),
-        150,
-    )
+        # The liveness probe may have ended the container.
+        scene.consul.kubectl("delete", "pod", pod, "--grace-period=1")
+
+
+def sync_frozen(scene: Scene) -> None:
+    pods = scene.consul.objects("pods", "--selector=app.kubernetes.io/name=consul-mesh-sync")
+    frozen(scene, pods[0]["metadata"]["name"])
 
 
 def sidecar_killed(cluster: LocalKubernetes, pod: str, prefix: str) -> None:
@@ -120,8 +128,8 @@ def servers_away(scene: Scene) -> None:
         scene.consul.kubectl("delete", "pod", *server_names(3), "--force", "--grace-period=0")
         time.sleep(600)
     scene.consul.wait_healthy(seconds=180)
-    # The longest pause before a client subscribes to its upstreams again: docs/mesh.md, Faults of Consul.
-    time.sleep(120)
+    # Envoy's longest pause between two attempts: docs/mesh.md, Faults of Consul.
+    time.sleep(10)
 
 
 def upgraded(scene: Scene) -> None:
@@ -131,11 +139,13 @@ def upgraded(scene: Scene) -> None:
 
 FAULTS: dict[str, Callable[[Scene], object]] = {
     "upgrade of Consul": upgraded,
-    "caller's client killed": lambda scene: killed(scene, *callers_clients(scene)),
-    "caller's client frozen": client_frozen,
+    "client killed": lambda scene: killed(scene, "consul-client-0"),
+    "client frozen": lambda scene: frozen(scene, "consul-client-0"),
+    "caller's server frozen": lambda scene: frozen(scene, callers_server(scene), 30),
+    "pod of the mesh sync frozen": sync_frozen,
     "sidecars that register killed": registration_killed,
     "each client restarted": clients_restarted,
-    "leader killed": killed,
+    "each server killed as the leader": each_killed_as_leader,
     "rotation of the certificates": rotated("certificates"),
     "rotation of the gossip key": rotated("gossip"),
     "rotation of the tokens": rotated("tokens"),
@@ -155,6 +165,22 @@ def test_no_call_fails(fault: str, cluster: LocalKubernetes, meshed: Stack, mesh
         wait_for_stores(consul_of(meshed))
         # An Envoy that gets no updates would go on calling the old pods.
         roll_out(mesh)
+
+
+def test_after_the_restore_of_an_older_snapshot_no_pod_needs_a_restart(meshed: Stack, mesh: Consul, tmp_path) -> None:
+    """The snapshot has other pods, and lacks the tokens of the running ones, and an entry that Envoy knows."""
+    consul, astray = consul_of(meshed), {"Kind": "service-resolver", "Name": "store", "Redirect": {"Service": "none"}}
+    consul_cluster(meshed, "snapshot", meshed.name, tmp_path / "older.snap")
+    roll_out(mesh)
+    running = healthy_proxies(consul, "store")
+    consul.consul("config", "write", "-", stdin=json.dumps(astray))
+    consul_cluster(meshed, "restore", meshed.name, tmp_path / "older.snap", "--yes")
+    wait_for("running pods", lambda: healthy_proxies(consul, "store") == running)
+    wait_for("end of the dead pods", lambda: len(instances(consul, "store", "")) == 2)
+    wait_for_stores(consul)
+    wait_for_answers(mesh)
+    for pod in running:
+        wait_for("stream", lambda pod=pod: re.search("connected_state{.*} 1", envoy_metrics(mesh, pod)))
 
 
 def test_a_killed_envoy_comes_back(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
@@ -192,9 +218,9 @@ def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
 
 def test_no_call_fails_with_the_clients_of_a_daemon_set(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
     consul = consul_of(meshed)
-    Scene.now(cluster, meshed, consul).update(clientKind="DaemonSet")
     mesh.kubectl("rollout", "status", "deployments")
     wait_for_stores(consul)
     with no_call_fails(mesh):
+        Scene.now(cluster, meshed, consul).update(clientKind="DaemonSet")
         clients_restarted(Scene.now(cluster, meshed, consul))
         roll_out(mesh)

@@ -9,7 +9,7 @@ from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
 from tests.support.releases import extracted
-from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION, REGISTERING
+from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import PROJECT_DIR, Stack
 from tests.support.writes import writes
 from tools import toolchain
@@ -24,9 +24,6 @@ IMMUTABLE_CERTIFICATES = "1b2c4d95f8b0e53b7e345fa533371b0d3b023d40"
 
 # The last version that is not an installable package.
 NOT_INSTALLABLE = "5e120b35cac1b7c69c135b68430a2409e4bf716f"
-
-# The version whose state has format 4.
-FORMAT_4 = "f0fc94dd28b11271fa90601e0314a27da28ee535"
 
 FEW: dict[str, Any] = {
     "namespace": "upgrade",
@@ -103,19 +100,6 @@ def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalK
         address = consul.kubectl("get", "service", "consul-client-0", "--output=jsonpath={.spec.clusterIP}")
         assert consul.member("consul-client-0").address == address
         assert kept <= stack.urns()
-        stack.preview("--expect-no-changes")
-
-
-def test_the_update_from_format_4_restarts_no_agent(cluster: LocalKubernetes, tmp_path: Path) -> None:
-    stack = Stack(tmp_path / "stack", "upgrade", cluster.kubeconfig, project=extracted(FORMAT_4, tmp_path / "before"))
-    stack.configure(DEVELOPMENT | REGISTERING | {"registerServices": True, "intentions": {"db": ["web"]}})
-    with stack.updated("upgrade"):
-        consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
-        before = stack.urns(), consul.lasting_objects(), consul.uids()
-        with writes(stack, consul):
-            stack.project = PROJECT_DIR
-            stack.up()
-        assert (stack.urns(), consul.lasting_objects(), consul.uids()) == before
         stack.preview("--expect-no-changes")
 
 

@@ -80,7 +80,8 @@ def test_an_unready_pod_gets_no_calls(stack: Stack, mesh: Consul, consul: Consul
         mesh.run("b", "touch", UNREADY)
         mesh.kubectl("wait", "--for=condition=Ready=false", "pod/b")
         wait_for("critical instance", lambda: healthy(consul) == ["a"], 10)
-        assert re.search("FAIL  check .* at consul-client-.* 503", explained(stack, "mesh/b", check=False))
+        reason = "consul-mesh-node-.* not ready" if meshed == "true" else "consul-client-.* 503"
+        assert re.search(f"FAIL  check .* at {reason}", explained(stack, "mesh/b", check=False))
         if meshed == "true":
             assert answers(mesh, "api") == {"a"}
             assert "1 of the 2 instances of api" in explained(stack, "mesh/caller", "api")
@@ -98,7 +99,13 @@ def test_a_check_has_the_headers_and_the_tolerance_of_its_probe(
         site("host", http_probe("/host", "shop.test"), "api", port="8080", check="/host", mesh=meshed),
         site("late", http_probe("/wait/3", timeoutSeconds=5), "api", port="8080", check="/wait/3", mesh=meshed),
         # Kubernetes probes so rarely that the check gets the one bad answer.
-        site("blip", http_probe("/ready", periodSeconds=30), port="8080", mesh=meshed),
+        site(
+            "blip",
+            http_probe("/ready", periodSeconds=30),
+            port="8080",
+            check="/ready" if meshed == "true" else "",
+            mesh=meshed,
+        ),
     ]
     with running(mesh, account("blip"), *pods):
         wait_for("instances", lambda: healthy(consul) == ["host", "late"] and healthy(consul, "blip"))
@@ -225,8 +232,40 @@ def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, con
     assert "There is no pod mesh/api" in explained(stack, "mesh/api", check=False)
 
 
-@in_and_outside_the_mesh
-def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul: Consul, meshed: str) -> None:
+def test_in_the_mesh_a_command_counts_unless_a_check_replaces_it(mesh: Consul, consul: Consul) -> None:
+    probe = {"exec": {"command": ["test", "!", "-e", UNREADY]}, "periodSeconds": 1}
+    pods = [
+        site(name, probe, "api", port="http", mesh="true", **own) for name, own in (("a", {}), ("b", {"check": "tcp"}))
+    ]
+    with running(mesh, *pods):
+        wait_for("two instances", lambda: healthy(consul) == ["a", "b"])
+        for name in "ab":
+            mesh.run(name, "touch", UNREADY)
+        mesh.kubectl("wait", "--for=condition=Ready=false", "pod/a", "pod/b")
+        time.sleep(6)
+        assert answers(mesh, "api") == {"b"}
+
+
+def test_the_instance_of_a_dead_pod_ends(cluster: LocalKubernetes, mesh: Consul, consul: Consul) -> None:
+    with running(mesh, site("a", None, "api", port="http", mesh="true")):
+        wait_for("instance", lambda: healthy(consul))
+        faults.freeze(cluster, mesh.namespace, "a", "consul-register")
+        mesh.kubectl("delete", "pod", "a", "--force", "--grace-period=0")
+        wait_for("critical instance", lambda: not healthy_proxies(consul, "api"), 5)
+        wait_for("end of the instance", lambda: "api" not in consul.consul("catalog", "services"), 45)
+
+
+def test_maintenance_in_the_mesh(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    with running(mesh, *(site(name, None, "api", port="http", mesh="true") for name in "ab")):
+        consul_cluster(stack, "maint", stack.name, "mesh/a", "--enable", "--reason", "repair")
+        assert re.search("in maintenance at .*: repair", explained(stack, "mesh/a", check=False))
+        assert (healthy(consul), answers(mesh, "api")) == (["b"], {"b"})
+        consul_cluster(stack, "maint", stack.name, "mesh/a", "--disable")
+        wait_for("both pods", lambda: answers(mesh, "api") == {"a", "b"})
+    assert "has no pod mesh/a" in consul_cluster(stack, "maint", stack.name, "mesh/a", "--enable", check=False)
+
+
+def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul: Consul) -> None:
     (example,) = re.findall("```sh\n([^`]*consul maint.*?)```", PAGE, re.DOTALL)
 
     def maintain(option: str) -> str:
@@ -239,13 +278,12 @@ def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul:
 
     def clients() -> list[str]:
         assert not instances(consul, "api")
-        assert not healthy_proxies(consul, "api")
         return [each["Node"]["Node"] for each in instances(consul, "api", "")]
 
-    with running(mesh, site("a", None, "api", port="http", mesh=meshed)):
+    with running(mesh, site("a", None, "api", port="http")):
         wait_for("instance", lambda: healthy(consul))
         client = maintain("-enable -reason repair")
-        wait_for("maintenance", lambda: not healthy(consul) and not healthy_proxies(consul, "api"))
+        wait_for("maintenance", lambda: not healthy(consul))
         consul.kubectl("delete", "pod", client, "--wait=false")
         for moved in (lambda found: client not in found, lambda found: found == [client]):
             deadline = time.monotonic() + 120
@@ -253,7 +291,7 @@ def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul:
                 assert time.monotonic() < deadline
         assert f"in maintenance at {client}: repair" in explained(stack, "mesh/a", check=False)
         maintain("-disable")
-        wait_for("instance", lambda: healthy(consul) and (meshed == "false" or healthy_proxies(consul, "api")))
+        wait_for("instance", lambda: healthy(consul))
 
 
 def test_instances_are_spread_again_after_a_rolling_update(stack: Stack, mesh: Consul, consul: Consul) -> None:

@@ -2,9 +2,9 @@
 
 import json
 import re
-import socket
 import ssl
 import subprocess
+import time
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -21,6 +21,8 @@ from consul_cluster import mesh_sidecar
 from consul_cluster.mesh.tracing import check_command
 from consul_cluster.settings.bootstrap_keys import tracing_in
 from tests.support.consul import wait_for
+from tests.support.dev_agent import free_ports
+from tests.support.gateways import tls_secret
 from tests.support.image import image_command
 from tests.support.mesh import entries_of
 from tests.support.own_ca import ca
@@ -33,28 +35,23 @@ def envoy() -> Path:
     return toolchain.part_folder("envoy") / PROGRAM
 
 
-def prepared(folder: Path, pod: dict[str, str]) -> list[str | Path]:
+def prepared(folder: Path, pod: dict[str, str], trusted: str = "") -> list[str | Path]:
     """Write the files of a pod's Envoy, which has no Consul. Return Envoy's command."""
     register, proxy = mesh_sidecar(namespace="consul", image=toolchain.CONSUL_IMAGE).init_containers
     *_, annotations, _, program, template = register["command"]
     environment = {each["name"]: each.get("value", "") for each in register["env"]}
-    environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder)} | pod
+    environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder), "MESH_LABEL": "true"}
+    environment |= {"GRPC_PORT": str(free_ports(1)[0])} | pod
     jq = [*image_command("jq"), "--null-input"]
-    inputs = (
-        subprocess.check_output([*jq, "--arg", "role", "mesh", annotations], env=environment)
-        + b'{"Node": {"Datacenter": "dc1"}}'
-    )
-    named = {"file": "envoy", "proxy": "web-1", "ca": "", "header": ""}
-    options = [word for name, value in named.items() for word in ("--arg", name, value)]
-    command = [*jq, *options, "--argjson", "template", template, program]
-    (folder / "envoy.yaml").write_bytes(subprocess.check_output(command, input=inputs, env=environment))
-    for name in ("client.yaml", "xds.yaml", "ca.yaml"):
-        (folder / name).write_text("resources: []")
+    config = {"data": {"datacenter": "dc1", "servers": "127.0.0.1", "ca.pem": trusted or ca("consul").pem}}
+    inputs = json.dumps(config).encode()
+    inputs += subprocess.check_output([*jq, "--argjson", "interval", "1", annotations], env=environment)
+    for file in ("envoy", "xds", "ca"):
+        named = {"file": file, "proxy": "web-1", "header": "X-Consul-Token: own\n"}
+        options = [word for name, value in named.items() for word in ("--arg", name, value)]
+        command = [*jq, *options, "--argjson", "template", template, program]
+        (folder / f"{file}.yaml").write_bytes(subprocess.check_output(command, input=inputs, env=environment))
     return [envoy(), *proxy["command"][1:]]
-
-
-def publish(file: Path, kind: str, resource: dict[str, object]) -> None:
-    file.write_text(json.dumps({"resources": [{"@type": f"type.googleapis.com/envoy.{kind}", **resource}]}))
 
 
 @contextmanager
@@ -85,11 +82,15 @@ def test_the_image_of_the_tests_has_the_version_of_its_envoy() -> None:
     "pod",
     [
         {"PORT": ""},
+        {"PORT": "", "MESH_LABEL": ""},
         {"POD_IP": "fd00::1"},
         *({"CHECK": check} for check in ("http", ':81/a"b#c?d=@E@', "https:443/a", "grpc", "gRPC:81/shop.Cart")),
-        {"POD_IP": "fd00::1", "CONTAINERS": probed(httpGet={"port": 81}, successThreshold=2)},
-        {"CONTAINERS": probed(httpGet={"port": 80, "httpHeaders": [{"name": "Cookie", "value": "a=100%"}]})},
-        {"CONTAINERS": probed(grpc={"port": 81})},
+        {"POD_IP": "fd00::1", "CHECK": "/", "CONTAINERS": probed(httpGet={"port": 81}, successThreshold=2)},
+        {
+            "CHECK": "/",
+            "CONTAINERS": probed(httpGet={"port": 80, "httpHeaders": [{"name": "Cookie", "value": "a=100%"}]}),
+        },
+        {"CHECK": "grpc:81", "CONTAINERS": probed(grpc={"port": 81})},
     ],
     ids=str,
 )
@@ -174,23 +175,31 @@ def test_envoy_follows_the_health_of_the_application(tmp_path: Path, check: str,
             wait_for("failed check", lambda: flags() == "/failed_active_hc")
 
 
-def test_a_check_of_a_client_that_is_gone_fails_before_one_of_a_busy_client(tmp_path: Path) -> None:
-    """A client is gone if it answers no packet, like a socket whose queue is full. A busy one accepts connections."""
+def test_envoy_holds_back_only_the_first_answer_of_each_stream(tmp_path: Path) -> None:
+    """Consul removes no listener before Envoy has acknowledged the clusters."""
+    kind, held = b"type.googleapis.com/envoy.config.cluster.v3.Cluster", []
 
-    def failures() -> str:
-        return shown(tmp_path, "stats", "cluster.client.health_check.failure: ")
+    def serve(requests, context):
+        assert ("x-consul-token", "own") in context.invocation_metadata()
+        next(requests)
+        for nonce in (b"nonce-1", b"nonce-2"):
+            sent = time.monotonic()
+            # The fields type_url and nonce of a DeltaDiscoveryResponse.
+            yield bytes([4 << 3 | 2, len(kind), *kind, 5 << 3 | 2, len(nonce), *nonce])
+            next(request for request in requests if nonce in request)
+            held.append(time.monotonic() - sent > 0.95)
 
-    with socket.create_server(("127.0.0.1", 0), backlog=0) as gone, socket.create_server(("127.0.0.1", 0)) as busy:
-        addresses = [{"address": "127.0.0.1", "port_value": each.getsockname()[1]} for each in (gone, busy)]
-        hosts = [{"endpoint": {"address": {"socket_address": address}}} for address in addresses]
-        clients = {"cluster_name": "client", "endpoints": [{"lb_endpoints": hosts}]}
-        secret = {"name": "ca", "validation_context": {"trusted_ca": {"inline_string": ca("consul").pem}}}
-        command = prepared(tmp_path, {"POD_IP": "127.0.0.1", "STATUS_PORT": "0"})
-        publish(tmp_path / "client.yaml", "config.endpoint.v3.ClusterLoadAssignment", clients)
-        publish(tmp_path / "ca.yaml", "extensions.transport_sockets.tls.v3.Secret", secret)
-        with socket.create_connection(gone.getsockname()), running(command, tmp_path):
-            wait_for("failed check", lambda: failures() > "0")
-            flags = shown(tmp_path, "clusters", "client::.*::health_flags::")
-            assert "/failed_active_hc" in flags
-            assert "active_hc_timeout" not in flags
-            assert failures() == "1"
+    methods = {"DeltaAggregatedResources": grpc.stream_stream_rpc_method_handler(serve)}
+    handler = grpc.method_handlers_generic_handler("envoy.service.discovery.v3.AggregatedDiscoveryService", methods)
+    server, own = grpc.server(ThreadPoolExecutor(), [handler]), tls_secret("own", "consul.consul.svc")["stringData"]
+    keys = grpc.ssl_server_credentials([(own["tls.key"].encode(), own["tls.crt"].encode())])
+    pod = {"POD_IP": "127.0.0.1", "STATUS_PORT": "0", "PORT": ""}
+    pod["GRPC_PORT"] = str(server.add_secure_port("127.0.0.1:0", keys))
+    server.start()
+    try:
+        with running(prepared(tmp_path, pod, own["ca.crt"]), tmp_path):
+            wait_for("three streams", lambda: len(held) >= 6, 30)
+    finally:
+        server.stop(None)
+    assert all(held[::2])
+    assert not all(held[1::2])

@@ -10,14 +10,12 @@ from pathlib import Path
 import httpx
 
 from consul_cluster.catalog.sidecar import sidecar_command
-from consul_cluster.mesh.envoy import mesh_sidecar
 from tests.support.consul import wait_for
 from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 
 POD = {"POD_NAME": "web", "POD_NAMESPACE": "shop", "POD_UID": "1", "POD_IP": "127.0.0.1", "SERVICE": "web", "PORT": "1"}
-ENVOY = {"MESH_PORT": "2", "STATUS_PORT": "3", "GRPC_PORT": "4", "CLIENT_HOST": "client.invalid"}
 # The instance starts healthy, although nothing listens at its port.
-_, _, PROGRAM, *ARGUMENTS = sidecar_command("service")
+_, _, PROGRAM, *ARGUMENTS = sidecar_command()
 PROGRAM = PROGRAM.replace("status=critical", "status=passing", 1)
 # Consul first runs a check at a random time within its interval: here, after the test.
 NEVER_CHECKED = [each.replace('Interval: "2s"', 'Interval: "87600h"') for each in ARGUMENTS]
@@ -35,7 +33,7 @@ def sidecar(
     command = ["sh", "-c", program, *arguments]
     # Only the file `clients` leads to the agent.
     url = agent.environment["CONSUL_HTTP_ADDR"].replace("127.0.0.1", "client.invalid")
-    environment = agent.environment | POD | ENVOY | {"CLIENT_URL": url}
+    environment = agent.environment | POD | {"CLIENT_URL": url}
     with (
         (agent.folder / "log").open("w") as log,
         in_background(command, env=environment, cwd=agent.folder, stdout=log) as process,
@@ -117,16 +115,3 @@ def test_maintenance_outlasts_the_sidecar_until_somebody_ends_it(tmp_path: Path)
             assert status(agent) == "maintenance"
             maintain(enable="false")
             assert status(agent) == "passing"
-
-
-def test_a_pod_of_the_mesh_closes_in_time_on_a_busy_node(tmp_path: Path) -> None:
-    """Its application ends 7 s after the signal. On a busy node, each start of jq takes seconds."""
-    program = 'jq() { [ ! -e busy ] || sleep 4; command jq "$@"; }\n' + PROGRAM
-    arguments = mesh_sidecar(namespace="consul", image="consul").init_containers[0]["command"][3:]
-    with dev_agent(tmp_path) as agent, sidecar(agent, arguments, TWO_CLIENTS, program) as script:
-        wait_for("Envoy's bootstrap", (tmp_path / "envoy.yaml").exists)
-        # The third round has begun, which lasts 15 s.
-        time.sleep(10)
-        (tmp_path / "busy").touch()
-        script.send_signal(signal.SIGUSR1)
-        wait_for("closed proxy", lambda: "web-1-sidecar-proxy:closed" in agent.api.get("agent/checks").json(), 7)

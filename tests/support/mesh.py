@@ -122,8 +122,17 @@ def running_stores(namespace: Consul, replicas: int = 2) -> Generator[None]:
 
 @contextmanager
 def no_call_fails(namespace: Consul, hosts: dict[int, str] | None = None) -> Generator[None]:
-    """Let `caller` call each store, or each host at its port, 10 times a second in the block."""
-    hosts = hosts or dict.fromkeys(STORES, "127.0.0.1")
+    """Check that each of `counted_calls` succeeds."""
+    with counted_calls(namespace, hosts) as found:
+        yield
+    assert found.keys() == {f"{port} 200" for port in hosts or STORES}, found
+    assert {*refusals(namespace, "caller").values()} == {0}
+
+
+@contextmanager
+def counted_calls(namespace: Consul, hosts: dict[int, str] | None = None) -> Generator[Counter[str]]:
+    """Let `caller` call each store, or each host at its port, 10 times a second. Count the answers at the end."""
+    hosts, found = hosts or dict.fromkeys(STORES, "127.0.0.1"), Counter[str]()
 
     def answers() -> Counter[str]:
         files = (namespace.run("caller", "cat", f"/tmp/calls-{port}") for port in hosts)  # noqa: S108
@@ -134,14 +143,13 @@ def no_call_fails(namespace: Consul, hosts: dict[int, str] | None = None) -> Gen
         namespace.run("caller", "sh", "-c", 'sh -c "$0" "$@" >/dev/null 2>&1 &', _CALL, str(port), host)
     try:
         wait_for("first calls", lambda: len(answers()) >= len(hosts))
-        yield
+        yield found
         made = answers().total()
         wait_for("last calls", lambda: answers().total() > made + 20)
     finally:
         namespace.run("caller", "sh", "-c", "kill $(cat /tmp/callers)")
-    print(found := answers())
-    assert found.keys() == {f"{port} 200" for port in hosts}, found
-    assert {*refusals(namespace, "caller").values()} == {0}
+    found.update(answers())
+    print(found)
 
 
 def one_of(mesh: Consul, name: str) -> dict[str, Any]:

@@ -3,8 +3,8 @@
 import json
 from collections.abc import Callable
 
-from tests.support.consul import wait_for
-from tests.support.faults import Scene
+from tests.support.consul import Consul, server_names, wait_for
+from tests.support.faults import Scene, killed
 from tests.support.operations import consul_cluster, rotate
 
 
@@ -12,6 +12,30 @@ def clients_restarted(scene: Scene) -> None:
     kind = scene.settings.get("clientKind", "StatefulSet")
     scene.consul.kubectl("rollout", "restart", f"{kind}/consul-client")
     scene.consul.kubectl("rollout", "status", f"{kind}/consul-client", timeout=300)
+
+
+def servers_restarted(scene: Scene) -> None:
+    scene.consul.kubectl("rollout", "restart", "statefulset/consul")
+    scene.consul.kubectl("rollout", "status", "statefulset/consul", timeout=300)
+
+
+def each_killed_as_leader(scene: Scene) -> None:
+    """Make each Envoy lose its server, and connect to another one during an election."""
+    consul = scene.consul
+    for server in sorted(server_names(3)):
+        make_leader(consul, server)
+        before = consul.restarts("server")[server]
+        killed(scene, server)
+        wait_for("restart", lambda name=server, count=before: consul.restarts("server")[name] > count)
+        consul.kubectl("wait", "--for=condition=Ready", f"pod/{server}", "--timeout=90s")
+        consul.wait_healthy()
+
+
+def make_leader(consul: Consul, server: str) -> None:
+    (own,) = (each for each in consul.api("operator/raft/configuration")["Servers"] if each["Node"] == server)
+    if not own["Leader"]:
+        consul.consul("operator", "raft", "transfer-leader", f"-id={own['ID']}")
+        consul.wait_healthy()
 
 
 def rotated(key: str) -> Callable[[Scene], None]:

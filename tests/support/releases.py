@@ -10,6 +10,9 @@ from tools.commands import run
 # The version from which the journey upgrades: the last release, or a later commit of main.
 LAST_RELEASE = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 
+# The version whose state has format 4.
+FORMAT_4 = "f0fc94dd28b11271fa90601e0314a27da28ee535"
+
 _GIT_SECONDS = 120
 
 

@@ -9,7 +9,7 @@ import typer
 from rich.console import Console
 
 from tools import toolchain
-from tools.bench import bring_up, capacity, everyday, make_up, previews, scores, sidecars, synced_services
+from tools.bench import bring_up, capacity, everyday, large_mesh, make_up, previews, scores, sidecars, synced_services
 from tools.bench.figures import Figure, table
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -35,7 +35,7 @@ _ON_A_CLUSTER = {
     Part.MESH: sidecars.measure,
     Part.SERVICES: synced_services.measure,
     Part.PODS: capacity.real_pods,
-    Part.SIMULATED: capacity.simulated_pods,
+    Part.SIMULATED: large_mesh.measure,
 }
 
 

@@ -1,45 +1,33 @@
-"""Real and simulated pods on the settings of Pulumi.prod.yaml, through a rolling update and the loss of a client."""
+"""Pods outside the mesh on the settings of Pulumi.prod.yaml, through a rolling update and the loss of a client."""
 
-import json
-import select
 import shutil
-import subprocess
-import sys
 import time
 from collections import Counter
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from contextlib import contextmanager
-from dataclasses import asdict
 from pathlib import Path
 from statistics import mean
 
 from rich.console import Console
 
 from consul_cluster.agents.memory import NEED_METRICS
-from consul_cluster.catalog.sidecar import sidecar_command
-from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.image import image_command
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import running
 from tests.support.stack import PROJECT_DIR, Stack
-from tools.bench.disturbance import Seen, disturbed
+from tools.bench.disturbance import REAL, Seen, disturbed
 from tools.bench.figures import Figure
-from tools.bench.sidecars import web_server
-from tools.bench.simulated_pods import CHECK_SECONDS, Setup
 from tools.bench.usage import next_usage
-from tools.devcluster.faults import container_processes, pods_preferred, prefer_enforcers
+from tools.devcluster.faults import pods_preferred, prefer_enforcers
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _NAMESPACE = "consul"
 _REAL_PODS, _PODS_AT_ONCE = 100, 10
-_SIMULATED_STEPS = (0, 300, 1000)
-_SERVICES, _UPSTREAMS = 200, 3
 
 # A sidecar looks for copies of its instance for over two minutes, and reads its configuration every five.
 _SETTLE_SECONDS, _IDLE_SECONDS = 150, 300
-_USAGE_SECONDS, _AWAY_SECONDS, _QUIET_SECONDS, _START_SECONDS = 15, 45, 35, 600
+_USAGE_SECONDS, AWAY_SECONDS, _QUIET_SECONDS, _START_SECONDS = 15, 45, 35, 600
 
 
 def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
@@ -48,7 +36,7 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
     pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"path": "/health", "port": 8080}, "timeoutSeconds": 2}
     load, real = f"{_REAL_PODS} pods", workload("Deployment", pod)
     with (
-        _production(folder, cluster) as (stack, consul, mesh),
+        production(folder, cluster) as (stack, consul, mesh),
         pods_preferred(cluster),
         running(mesh, account("real"), real),
     ):
@@ -60,33 +48,14 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
             wait_for("pods", lambda count=count: len(instances(consul, "real")) == count, _START_SECONDS)
         console.print(f"{load}: stay idle for 8 minutes")
         yield _idle_sidecars(mesh)
-        yield from _sizes(consul, load)
+        yield from sizes(consul, load)
         yield from _disturb(stack, consul, _REAL_PODS, load, console)
         # Pods that stop would leave no processor time for the destroy.
         mesh.kubectl("delete", "deployment", "real", "--cascade=foreground", timeout=_START_SECONDS)
 
 
-def simulated_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
-    """Measure more and more simulated pods in the mesh, once."""
-    host = web_server("host", STATUS_PORT)
-    # Without a request, it gets no processor time on a busy machine, and all checks fail.
-    host["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "500m"}}
-    with (
-        _production(folder, cluster) as (stack, consul, mesh),
-        running(mesh, account("host"), host),
-        _simulation(cluster, stack, consul, mesh) as grow,
-    ):
-        for count in _SIMULATED_STEPS:
-            console.print(f"{count} in the mesh")
-            grow(count)
-            time.sleep(_SETTLE_SECONDS if count else 0)
-            yield from _sizes(consul, f"{count} in the mesh")
-            if count:
-                yield from _disturb(stack, consul, count, f"{count} in the mesh", console)
-
-
 @contextmanager
-def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack, Consul, Consul]]:
+def production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack, Consul, Consul]]:
     """Yield the stack prod, its cluster, and the namespace of the pods."""
     cluster.add_provisioner()
     folder.mkdir()
@@ -94,7 +63,7 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
     mesh, stack = prepare(cluster), Stack(folder, "prod", kubeconfig=cluster.kubeconfig)
     stack.read_settings()
     # All simulated pods have one address.
-    limits = {"limits": {"http_max_conns_per_client": 10 * _SIMULATED_STEPS[-1]}}
+    limits = {"limits": {"http_max_conns_per_client": 10_000}}
     stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
     with stack.updated(_NAMESPACE):
         consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
@@ -103,10 +72,10 @@ def _production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack
 
 def _disturb(stack: Stack, consul: Consul, count: int, load: str, console: Console) -> Iterator[Figure]:
     clients = consul.uids("client")
-    for name, disturb in (("loss of a client", _lose_client), ("rolling update", _roll)):
+    for name, disturb in (("loss of a client", _lose_client), ("rolling update", roll)):
         what = f"{load}, {name}"
         console.print(what)
-        with disturbed(consul, count) as seen:
+        with disturbed(consul, count, REAL) as seen:
             disturb(stack, consul)
             consul.wait_healthy(clients=len(clients), seconds=300)
             _settle(seen, count)
@@ -140,7 +109,7 @@ def _idle_sidecars(mesh: Consul) -> Figure:
     return Figure(f"{_REAL_PODS} pods: processor time of an idle sidecar", aim="≤ 1 ms/s", unit="ms/s", samples=[rate])
 
 
-def _sizes(consul: Consul, load: str) -> list[Figure]:
+def sizes(consul: Consul, load: str) -> list[Figure]:
     """Return what the client and the server use that use the most."""
     before = next_usage(consul, "consul")
     time.sleep(_USAGE_SECONDS)
@@ -165,7 +134,8 @@ def _need_mib(consul: Consul, pod: str) -> float:
     return sum(float(value) for name, _, value in lines if name in NEED_METRICS) / 2**20
 
 
-def _roll(stack: Stack, _consul: Consul) -> None:
+def roll(stack: Stack, _consul: Consul) -> None:
+    """Restart all agents with `pulumi up`."""
     stack.configure(stack.settings | {"logLevel": "info" if stack.settings.get("logLevel") == "warn" else "warn"})
     stack.pulumi("up", "--yes", "--skip-preview", timeout=1800)
 
@@ -173,45 +143,4 @@ def _roll(stack: Stack, _consul: Consul) -> None:
 def _lose_client(_stack: Stack, consul: Consul) -> None:
     with consul.cordoned(consul.nodes()):
         consul.kubectl("delete", "pod", "consul-client-0", "--force", "--grace-period=0")
-        time.sleep(_AWAY_SECONDS)
-
-
-@contextmanager
-def _simulation(
-    cluster: LocalKubernetes, stack: Stack, consul: Consul, mesh: Consul
-) -> Generator[Callable[[int], None]]:
-    """Yield a function that raises the number of simulated pods. The pod `host` has their address and their checks."""
-    data = json.loads(consul.kubectl("get", "configmap", "consul-registration", "--output=json"))["data"]
-    definitions = {f"service-{number}": _definition(number, mesh.address("host")) for number in range(_SERVICES)}
-    setup = Setup(data["clients"].split(), f"consul-client.{_NAMESPACE}.svc", data["ca.pem"], consul.token, definitions)
-    network = f"--net=/proc/{container_processes(cluster, mesh.namespace, 'host', None)[0]}/ns/net"
-    # One thread stands for all pods. With the usual priority, it would get a tenth of a busy core.
-    favored = ["chrt", "--rr", "1", "prlimit", "--nofile=16384"]
-    command = [*favored, "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
-    pipe = subprocess.PIPE
-    with subprocess.Popen(command, cwd=stack.project, env={}, text=True, stdin=pipe, stdout=pipe) as process:
-
-        def grow(count: int) -> None:
-            print(count, file=process.stdin, flush=True)
-            answered, _, _ = select.select([*filter(None, [process.stdout])], [], [], _START_SECONDS)
-            if not answered or not answered[0].readline():
-                raise TimeoutError(f"The simulation has ended, or has not started {count} pods in {_START_SECONDS} s")
-
-        try:
-            print(json.dumps(asdict(setup)), file=process.stdin, flush=True)
-            yield grow
-        finally:
-            process.kill()
-
-
-def _definition(number: int, address: str) -> str:
-    """Return what the sidecar's own programs make of a pod of this service."""
-    upstreams = ",".join(f"service-{(number + step) % _SERVICES}:{9000 + step}" for step in range(1, _UPSTREAMS + 1))
-    pod = {"SERVICE": f"service-{number}", "POD_NAME": "@ID@", "POD_NAMESPACE": "mesh", "POD_IP": address}
-    pod |= {"PORT": "8080", "MESH": upstreams, "MESH_PORT": str(MESH_PORT), "STATUS_PORT": str(STATUS_PORT)}
-    named = {"role": "mesh", "id": "@ID@", "status": "passing", "stopping": "", "maintenance": ""}
-    jq = [*image_command("jq"), *(word for name, value in named.items() for word in ("--arg", name, value))]
-    *_, annotations, definition = sidecar_command("mesh")
-    read = subprocess.check_output([*jq, "--null-input", annotations], env=pod)
-    made = subprocess.check_output([*jq, "--compact-output", definition], input=read, env=pod).decode()
-    return made.replace('"2s"', f'"{CHECK_SECONDS}s"')
+        time.sleep(AWAY_SECONDS)

@@ -1,70 +1,58 @@
-"""Pods in the mesh without their processes: the calls that register.sh and Envoy make, for many instances at once.
+"""Pods in the mesh without their processes: the calls that join.sh and Envoy make, for many instances at once.
 
 The program runs in the network namespace of a pod. Its first line of input is `Setup` in JSON. Each further line is a
-number of instances: it starts as many as are missing, and prints the number when each Envoy has its listeners.
+number of pods. It starts as many as are missing, waits until each Envoy has a stream, and prints `Streams` in JSON.
 """
 
 import asyncio
-import hashlib
 import json
+import random
 import ssl
 import sys
+import time
 from contextlib import closing, suppress
-from dataclasses import dataclass, field
+from dataclasses import asdict, dataclass, field
 from functools import cache
+from itertools import count
 from typing import Any
 
-import grpc
-
 from consul_cluster.consul.agent_config import HTTPS_PORT
-from tools.bench.simulated_envoy import follow
+from tools.bench.simulated_envoy import LOST_SECONDS, Proxy, follow, notice_lost_servers
 
-CHECK_SECONDS = 30
-"""The interval and time-out of checks, also of Envoy's. At the real rate, 1,000 pods' checks need two cores."""
+# Those of join.sh and of envoy.yaml.
+_CALL_SECONDS, _LOOK_SECONDS = 15, 30
+_FIRST_RETRY_SECONDS, _LAST_RETRY_SECONDS = 0.5, 10
 
-# Those of register.sh. A connection may take as long as a call, because all pods share one thread.
-_CALL_SECONDS, _WRITE_SECONDS, _ROUND_SECONDS = 15, 45, 30
-_ROUNDS_WITH_COPIES, _ROUNDS_UNTIL_RETURN = 6, 2
-
-# More would saturate two cores.
-_STARTS_AT_ONCE = 10
-
-_FAILURES = (OSError, EOFError, ValueError, asyncio.LimitOverrunError)
+_PODS_PER_NODE = 50
+_STARTS_AT_ONCE = 40
 
 
 @dataclass(frozen=True)
 class Setup:
-    """The clients' addresses and their name, and a definition of each service, with `@ID@` for the instance's ID."""
+    """The sidecars' ConfigMap, and each service's registrations, with the keys of `identity` as placeholders."""
 
-    clients: list[str]
-    host: str
-    ca: str
+    config: dict[str, str]
     token: str = field(repr=False)
-    definitions: dict[str, str]
+    registrations: list[str]
 
 
-@dataclass(frozen=True)
-class _Connection:
-    """HTTP/1.1 without a library, which would take most of the machine at this rate."""
+@dataclass
+class Streams:
+    """What has happened after the last report: new streams, those that lacked a listener, and the longest wait."""
 
-    reader: asyncio.StreamReader
-    writer: asyncio.StreamWriter
-    token: str = field(repr=False)
+    opened: int = 0
+    incomplete: int = 0
+    longest_seconds: float = 0
 
-    async def call(self, method: str, path: str, body: str = "") -> Any:
-        """Return the answer. Raises OSError if its status is not 200."""
-        head = f"{method} /v1/{path} HTTP/1.1\r\nHost: consul\r\nX-Consul-Token: {self.token}\r\n"
-        self.writer.write(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
-        async with asyncio.timeout(_WRITE_SECONDS if method == "PUT" or "wait=" in path else _CALL_SECONDS):
-            headers, answer = await self.reader.readuntil(b"\r\n\r\n"), b""
-            if length := headers.partition(b"Content-Length: ")[2]:
-                answer = await self.reader.readexactly(int(length.split()[0]))
-            else:
-                while chunk := (await self.reader.readexactly(int(await self.reader.readline(), 16) + 2))[:-2]:
-                    answer += chunk
-        if headers.split()[1] != b"200":
-            raise OSError(answer.decode())
-        return json.loads(answer or b"null")
+
+def identity(number: int) -> dict[str, str]:
+    """Return what differs between the pods of a service. Nobody calls the address."""
+    return {
+        "@POD@": f"simulated-{number}",
+        "@UID@": f"{number:08x}",
+        "@NODE@": f"simulated-{number // _PODS_PER_NODE}",
+        "@IP@": f"198.18.{number // 250}.{number % 250 + 1}",
+    }
 
 
 @cache
@@ -73,121 +61,81 @@ def _trust(ca: str) -> ssl.SSLContext:
 
 
 class _Pod:
-    def __init__(self, setup: Setup, number: int) -> None:
-        self.setup, self.token = setup, setup.token
-        self.instance, self.service = f"simulated-{number}", [*setup.definitions][number % len(setup.definitions)]
-        self.proxy = f"{self.instance}-sidecar-proxy"
-        self.clients = sorted(
-            setup.clients, key=lambda each: hashlib.sha256(f"{self.instance} {each}\n".encode()).digest()
-        )
-        self.configured, self.connections = asyncio.Event(), dict[str, _Connection]()
-        self.envoy: list[asyncio.Task[None]] = []
+    def __init__(self, setup: Setup, number: int, reports: list[Streams]) -> None:
+        text = setup.registrations[number % len(setup.registrations)]
+        for placeholder, value in identity(number).items():
+            text = text.replace(placeholder, value)
+        self.registrations = [*map(json.loads, text.splitlines())]
+        self.config, self.token, self.reports = setup.config, setup.token, reports
+        self.chance, self.configured = random.Random(number), asyncio.Event()  # noqa: S311 - not a secret
 
     async def run(self) -> None:
-        identity = json.dumps({"ServiceIdentities": [{"ServiceName": self.service}]})
-        self.token = (await self._call(self.clients[0], "PUT", "acl/token", identity))["SecretID"]
-        self._disconnect()
-        await asyncio.sleep(0.3)
-        client, failed = self.clients[0], set[str]()
+        login = {"ServiceIdentities": [{"ServiceName": self.registrations[0]["Service"]["Service"]}]}
+        self.token = (await self._write("acl/token", login))["SecretID"]
+        for registration in self.registrations:
+            await self._write("catalog/register", registration)
+        await asyncio.gather(self._look(), self._follow())
+
+    async def _write(self, path: str, body: object) -> Any:
+        for step in count():
+            with suppress(OSError):
+                return json.loads(await self._call("PUT", path, json.dumps(body)))
+            await asyncio.sleep(self.chance.uniform(0.5, 1) * min(0.25 * 2**step, _LOOK_SECONDS))
+        return None
+
+    async def _look(self) -> None:
+        own = self.registrations[0]
+        path = f"health/node/{own['Node']}?stale&filter=Notes==%22{own['Checks'][0]['Notes'].replace(' ', '+')}%22"
         while True:
-            try:
-                await self._register(client)
-                failed.clear()
-                await self._stay(client)
-                client = self.clients[0]
-            except _FAILURES:
-                failed.add(client)
-                if len(failed) == len(self.clients):
-                    failed.clear()
-                    await asyncio.sleep(1)
-                client = next(each for each in self.clients if each not in failed)
+            await asyncio.sleep(self.chance.uniform(0.5, 1) * _LOOK_SECONDS)
+            with suppress(OSError):
+                await self._call("GET", path)
 
-    async def _register(self, client: str) -> None:
-        await self._call(client, "GET", f"health/checks/{self.service}?stale&filter=ServiceID==%22{self.instance}%22")
-        definition = self.setup.definitions[self.service].replace("@ID@", self.instance)
-        await self._call(client, "PUT", "agent/service/register?replace-existing-checks", definition)
-
-    async def _stay(self, client: str) -> None:
-        """Keep the instance at a client. Return when the first client is back."""
-        rounds, known = 0, ""
+    async def _follow(self) -> None:
+        own = self.registrations[-1]
+        proxy = Proxy(own["Node"], own["Service"]["ID"], self.token)
+        lost_at, pause = time.monotonic(), _FIRST_RETRY_SECONDS
         while True:
-            node = (await self._call(client, "GET", f"agent/health/service/id/{self.instance}"))["Checks"][-1]["Node"]
-            if rounds == 0:
-                await asyncio.sleep(1)
-                for task in self.envoy:
-                    task.cancel()
-                self.envoy = [asyncio.create_task(each) for each in (self._follow(client), self._check(client))]
-            await self._call(client, "PUT", f"agent/check/pass/{self.instance}:sidecar")
-            if rounds <= _ROUNDS_WITH_COPIES:
-                await self._remove_copies(client, node)
-            if rounds >= _ROUNDS_UNTIL_RETURN and client != self.clients[0]:
-                with suppress(*_FAILURES):
-                    if await self._call(self.clients[0], "GET", "status/leader"):
-                        return
-            seconds = min(4**rounds, _ROUND_SECONDS)
-            self._disconnect(except_from=client)
-            path = f"agent/service/{self.instance}?hash={known}&wait={seconds}s"
-            known = (await self._call(client, "GET", path))["ContentHash"]
-            rounds += 1
+            async for listeners in follow(proxy, self.config["servers"], self.config["ca.pem"]):
+                if not self.configured.is_set():
+                    self.configured.set()
+                    report = self.reports[-1]
+                    report.opened += 1
+                    report.incomplete += listeners <= len(own["Service"]["Proxy"]["Upstreams"])
+                    report.longest_seconds = max(report.longest_seconds, time.monotonic() - lost_at)
+            if self.configured.is_set():
+                self.configured.clear()
+                lost_at, pause = time.monotonic() - LOST_SECONDS, _FIRST_RETRY_SECONDS
+            await asyncio.sleep(self.chance.uniform(0, pause))
+            pause = min(2 * pause, _LAST_RETRY_SECONDS)
 
-    async def _remove_copies(self, client: str, node: str) -> None:
-        path = f"catalog/service/{self.service}-sidecar-proxy?filter=ServiceID==%22{self.proxy}%22"
-        with suppress(*_FAILURES):
-            copies = {each["Node"]: each["Address"] for each in await self._call(client, "GET", path)}
-            for other, address in copies.items() if copies.pop(node, None) else ():
-                for own in (self.instance, self.proxy):
-                    await self._call(client, "PUT", "catalog/deregister", json.dumps({"Node": other, "ServiceID": own}))
-                await self._call(address, "PUT", f"agent/service/deregister/{self.instance}")
-
-    async def _follow(self, client: str) -> None:
-        while True:
-            with suppress(grpc.RpcError, asyncio.InvalidStateError):
-                await follow(client, self.setup.host, self.setup.ca, self.token, self.proxy, self.configured.set)
-            await asyncio.sleep(CHECK_SECONDS)
-
-    async def _check(self, client: str) -> None:
-        while True:
-            with suppress(*_FAILURES):
-                connection = await self._connect(client)
-                with closing(connection.writer):
-                    while await connection.call("GET", f"agent/service/{self.proxy}"):
-                        await asyncio.sleep(CHECK_SECONDS)
-            await asyncio.sleep(CHECK_SECONDS)
-
-    async def _call(self, client: str, method: str, path: str, body: str = "") -> Any:
-        """Keep the connection, unlike the sidecar: the handshakes of all pods would take most of the machine."""
-        connection = self.connections.pop(client, None) or await self._connect(client)
-        try:
-            answer = await connection.call(method, path, body)
-        except _FAILURES:
-            connection.writer.transport.abort()
-            raise
-        self.connections[client] = connection
-        return answer
-
-    async def _connect(self, client: str) -> _Connection:
+    async def _call(self, method: str, path: str, body: str = "") -> bytes:
+        """Return a client's answer, or raise OSError. A library would take most of the machine at this rate."""
+        client, trust = self.chance.choice(self.config["clients"].split()), _trust(self.config["ca.pem"])
         async with asyncio.timeout(_CALL_SECONDS):
-            trust, host = _trust(self.setup.ca), self.setup.host
-            return _Connection(
-                *await asyncio.open_connection(client, HTTPS_PORT, ssl=trust, server_hostname=host), self.token
-            )
-
-    def _disconnect(self, except_from: str = "") -> None:
-        for client in self.connections.keys() - {except_from}:
-            self.connections.pop(client).writer.transport.abort()
+            reader, writer = await asyncio.open_connection(client, HTTPS_PORT, ssl=trust, server_hostname="localhost")
+            with closing(writer):
+                head = f"{method} /v1/{path} HTTP/1.0\r\nX-Consul-Token: {self.token}\r\nContent-Length: {len(body)}"
+                writer.write(f"{head}\r\n\r\n{body}".encode())
+                status, _, answer = (await reader.read()).partition(b"\r\n\r\n")
+        if not status.startswith(b"HTTP/1.0 200"):
+            raise OSError(answer.decode())
+        return answer
 
 
 async def _main() -> None:
-    setup, pods = Setup(**json.loads(sys.stdin.readline())), list[_Pod]()
+    setup, pods, reports = Setup(**json.loads(sys.stdin.readline())), list[_Pod](), [Streams()]
     async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(notice_lost_servers())
         while line := await asyncio.to_thread(sys.stdin.readline):
             for number in range(len(pods), int(line)):
-                pods.append(_Pod(setup, number))
+                pods.append(_Pod(setup, number, reports))
                 tasks.create_task(pods[-1].run())
                 await pods[max(0, number + 1 - _STARTS_AT_ONCE)].configured.wait()
             for pod in pods:
                 await pod.configured.wait()
-            print(len(pods), flush=True)
+            print(json.dumps(asdict(reports[-1])), flush=True)
+            reports.append(Streams())
         sys.exit()
 
 

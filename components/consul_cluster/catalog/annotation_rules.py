@@ -285,7 +285,7 @@ def warnings() -> Iterator[Validation]:
         "|| each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())"
     )
     yield rule(
-        f"!({_HAS_PORT}) || variables.check.trim() != '' || size({unfollowed}) == 0",
+        f"!({_HAS_PORT}) || variables.meshed || variables.check.trim() != '' || size({unfollowed}) == 0",
         f"'Consul cannot follow the readiness probe of the container ' + string({unfollowed}[0].name) + ', which has "
         f"a command or a host, so the pod gets calls while it is not ready. Set the annotation {PREFIX}check'",
     )

@@ -7,7 +7,7 @@ from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 
 MESH_LABELS = {MESH: "true"}
-"""The labels by which the NetworkPolicy and Prometheus find the pods of the mesh."""
+"""The labels by which NetworkPolicies, the mesh sync and Prometheus find the pods of the mesh."""
 
 RUN_DIR = "/consul/run"
 """The folder that the sidecar shares with Envoy."""
@@ -21,6 +21,15 @@ PROBLEMS_FILE = f"{SYNC_DIR}/problems"
 
 def container_name(naming: Naming) -> str:
     """Return the sidecar's name. It differs between clusters, because a pod may register with several."""
+    return _unique("consul-register", naming)
+
+
+def pods_service(naming: Naming) -> str:
+    """Return the name of the Service that selects the mesh's pods in a namespace. It differs between clusters."""
+    return _unique("consul-mesh-pods", naming)
+
+
+def _unique(name: str, naming: Naming) -> str:
     if naming == Naming(AGENT, AGENT):
-        return "consul-register"
-    return f"consul-register-{hashlib.sha256(naming.host(naming.name).encode()).hexdigest()[:6]}"
+        return name
+    return f"{name}-{hashlib.sha256(naming.host(naming.name).encode()).hexdigest()[:6]}"

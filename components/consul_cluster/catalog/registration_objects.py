@@ -123,6 +123,8 @@ def _create_config(
         "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
         **patches,
     }
+    if services.xds:
+        data |= {"servers": services.xds.spec.cluster_ip.apply(str), "datacenter": cluster.settings.datacenter}
     name = cluster.naming.registration
     ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)
 

@@ -83,15 +83,9 @@ def registration_sidecar(
         "name": own,
         "image": image,
         "restart_policy": "Always",
-        "command": sidecar_command("service"),
+        "command": sidecar_command(),
         "working_dir": RUN_DIR,
-        "env": [
-            *variables(environment),
-            *(
-                EnvVarArgsDict(name=key, value_from={"field_ref": {"field_path": path}})
-                for key, path in _FIELDS.items()
-            ),
-        ],
+        "env": [*variables(environment), *field_variables(_FIELDS)],
         # With shareProcessNamespace, the script is not process 1.
         "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", f"kill -USR1 $(cat {RUN_DIR}/pid)"]}}},
         "resources": requirements(registration_resources),
@@ -112,15 +106,20 @@ def registration_sidecar(
     return Sidecar([container], volumes, sleep_before_stop(DRAIN_SECONDS))
 
 
+def field_variables(paths: dict[str, str]) -> list[EnvVarArgsDict]:
+    """Return variables whose values are fields of the pod."""
+    return [{"name": key, "value_from": {"field_ref": {"field_path": path}}} for key, path in paths.items()]
+
+
 def sleep_before_stop(seconds: int) -> LifecycleArgsDict:
     """Return the hook that delays the stop of a container."""
     return {"pre_stop": {"sleep": {"seconds": seconds}}}
 
 
-def sidecar_command(role: str, *for_envoy: str) -> list[str]:
-    """Return the command of a sidecar with one of the roles of register.sh."""
+def sidecar_command() -> list[str]:
+    """Return the command of the sidecar outside the mesh."""
     filters = (jq_program("health.jq"), jq_program("text.jq", "annotations.jq"), jq_program("definition.jq"))
-    return shell(SCRIPTS / "register.sh", role, *filters, *for_envoy)
+    return shell(SCRIPTS / "register.sh", *filters)
 
 
 def jq_program(*names: str) -> str:

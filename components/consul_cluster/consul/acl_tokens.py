@@ -11,7 +11,18 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, GATEWAY, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT, SYNC
+from consul_cluster.identity import (
+    AGENT,
+    CLIENT,
+    GATEWAY,
+    HEALTH,
+    LOGOUT,
+    MESH_SYNC,
+    PEER_WATCH,
+    SERVER,
+    SNAPSHOT,
+    SYNC,
+)
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
@@ -39,6 +50,7 @@ _POLICY_PREFIX = "consul-cluster-"
 
 _READ = '"" { policy = "read" }\n'
 _READ_CATALOG = f"node_prefix {_READ}service_prefix {_READ}"
+_WRITE_SERVICES = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
 
 
 @dataclass(frozen=True)
@@ -130,9 +142,11 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
         yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
     if settings.syncs:
-        services = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
         own = f'node "{naming.sync}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
-        yield Token(SYNC, agents, f"node_prefix {_READ}{own}{services}")
+        yield Token(SYNC, agents, f"node_prefix {_READ}{own}{_WRITE_SERVICES}")
+    if settings.mesh_namespaces:
+        own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
+        yield Token(MESH_SYNC, agents, own + _WRITE_SERVICES)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

@@ -34,9 +34,10 @@ SERVER_TLS_PORTS = (*CLIENT_TLS_PORTS, SERVER_RPC_PORT)
 # 100, could be too few if several clients share an address.
 MAX_CONNECTIONS = 200
 
-# The first versions that know a key of `limits`. An unknown key stops an agent.
+# The first versions that know a key. An unknown key stops an agent.
 _LIMITS_GRPC_CONNECTIONS = (2, 0, 3)
 _LIMITS_BODIES = (2, 1)
+_XDS_BALANCING_SWITCH = (1, 21, 1)
 
 # From 2.0.4 on, a server also closes an RPC stream that is idle for so long, and the next call of its client fails:
 # https://github.com/hashicorp/consul/issues/23923
@@ -202,6 +203,16 @@ def default_config(settings: Settings) -> dict[str, Any]:
         "gossip_lan": {"suspicion_mult": _SUSPICION_SECONDS},
         "limits": limits | {"rpc_client_timeout": f"{_RPC_TIMEOUT_SECONDS}s"},
     }
+
+
+def default_server_config(settings: Settings) -> dict[str, Any]:
+    """Return the keys of servers alone for which the cluster's owner may set other values.
+
+    With Consul's load balancing, the other servers would refuse the Envoys of a lost server until gossip finds it dead.
+    """
+    if settings.mesh_namespaces and tag_version(settings.image) >= _XDS_BALANCING_SWITCH:
+        return {"performance": {"enable_xds_load_balancing": False}}
+    return {}
 
 
 def default_client_config() -> dict[str, Any]:

@@ -12,6 +12,7 @@ from consul_cluster.consul.agent_config import (
     client_config,
     default_client_config,
     default_config,
+    default_server_config,
     server_config,
     size_limits,
 )
@@ -46,9 +47,9 @@ _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.
 def agent_configs(naming: Naming, settings: Settings) -> dict[str, dict[str, Any]]:
     """Return the configuration of the servers and of the clients, by the name of its file."""
     servers, defaults = naming.host(naming.name), default_config(settings)
-    client_defaults = defaults | default_client_config()
+    server_defaults, client_defaults = defaults | default_server_config(settings), defaults | default_client_config()
     return {
-        SERVER_FILE: _merged(_merged(defaults, server_config(settings, servers)), settings.server_config),
+        SERVER_FILE: _merged(_merged(server_defaults, server_config(settings, servers)), settings.server_config),
         CLIENT_FILE: _merged(_merged(client_defaults, client_config(settings, servers)), settings.client_config),
     }
 

@@ -20,6 +20,11 @@ MESH_POLICY_WAIVER = {
 }
 """The annotations of the NetworkPolicy in a namespace of the mesh."""
 
+MESH_SERVICE_WAIVER = SELECTOR_WAIVER | {
+    "reason.kube-score/service-targets-pod": "the pods of the mesh belong to other projects"
+}
+"""The annotations of the Service in a namespace of the mesh."""
+
 TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernetes' API"}
 """The annotations for a pod that mounts the token of its ServiceAccount."""
 

@@ -48,7 +48,8 @@ def without_comments(text: str) -> str:
 def read_program(path: Path) -> str:
     """Return a shell program as a pod gets it. It must not contain `$$`, which Kubernetes replaces with `$`."""
     start, _, rest = path.read_text().partition(_INCLUDE)
-    return without_comments(start) + with_library(rest)
+    whole = re.sub(r"^\. (\S+)$", lambda line: (path.parent / line[1]).read_text(), rest, flags=re.MULTILINE)
+    return without_comments(start) + with_library(whole)
 
 
 def with_library(code: str) -> str:

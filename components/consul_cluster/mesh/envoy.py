@@ -9,19 +9,20 @@ from typing import Any
 import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
+from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.catalog.sidecar import (
-    DRAIN_SECONDS,
     Sidecar,
+    field_variables,
+    jq_program,
     registration_sidecar,
-    sidecar_command,
     sleep_before_stop,
 )
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, ENVOY
 from consul_cluster.kubernetes.pod import requirements, variables
-from consul_cluster.kubernetes.scripts import without_comments
+from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
@@ -30,7 +31,9 @@ from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_E
 
 STATUS_PORT_NAME = "envoy-status"
 
-_SCRIPTS = Path(__file__).with_name("scripts")
+SCRIPTS = Path(__file__).with_name("scripts")
+"""The folder with the programs of the mesh."""
+
 _BOOTSTRAP = "envoy.yaml"
 
 # A probe that waits by itself succeeds at once, not at the next full second.
@@ -39,10 +42,11 @@ _WAIT_FOR_BOOTSTRAP = f"for _ in $(seq 20); do [ -s {_BOOTSTRAP} ] && exit; slee
 # The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
-# A client checks the instance every 2 s. A rollout must not close an old pod before callers know the new one, so the
-# new pod is ready late, and the old one takes calls for some more time (register.sh).
-_KNOWN_AFTER_SECONDS = 3
-_STILL_OPEN_SECONDS = 2
+# How long an application goes on after its pod is deleted: the mesh sync and the callers' Envoys must learn of it.
+_DRAIN_SECONDS = 7
+
+# How long Envoy holds back the first answer of a server, which may be incomplete: README.md beside this file.
+_HOLD_SECONDS = 1
 
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
@@ -81,7 +85,7 @@ def mesh_sidecar(
         _registration_container(register, Naming(name, namespace), bootstrap),
         _envoy(register, envoy_image, envoy_resources),
     ]
-    return Sidecar(containers, plain.volumes, sleep_before_stop(DRAIN_SECONDS + _STILL_OPEN_SECONDS), dict(MESH_LABELS))
+    return Sidecar(containers, plain.volumes, sleep_before_stop(_DRAIN_SECONDS), dict(MESH_LABELS))
 
 
 def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = None) -> Sidecar:
@@ -106,9 +110,10 @@ def most_requests(resources: Resources) -> int:
     return max(_LEAST_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
 
 
-def envoy_bootstrap(tracing: Tracing) -> dict[str, Any]:
+def envoy_bootstrap(tracing: Tracing, hold_seconds: int = _HOLD_SECONDS) -> dict[str, Any]:
     """Return the template of the bootstrap of an application's Envoy."""
-    return with_tracing(yaml.safe_load((_SCRIPTS / _BOOTSTRAP).read_text()), tracing)
+    text = (SCRIPTS / _BOOTSTRAP).read_text().replace("@HOLD_MS@", str(1000 * hold_seconds))
+    return with_tracing(yaml.safe_load(text), tracing)
 
 
 def with_tracing(bootstrap: dict[str, Any], tracing: Tracing) -> dict[str, Any]:
@@ -121,25 +126,34 @@ def with_tracing(bootstrap: dict[str, Any], tracing: Tracing) -> dict[str, Any]:
     return bootstrap | clusters | ({"tracing": tracer} if tracer else {})
 
 
-def envoy_command(role: str, bootstrap: dict[str, Any]) -> list[str]:
-    """Return the command that registers a proxy and writes its files, with the role `mesh` or `gateway`."""
-    template = json.dumps(bootstrap, separators=(",", ":"))
-    return sidecar_command(role, without_comments((_SCRIPTS / "envoy_files.jq").read_text()), template)
+def mesh_program(name: str) -> str:
+    """Return a program for jq in SCRIPTS."""
+    return without_comments((SCRIPTS / name).read_text())
+
+
+def join_command(bootstrap: dict[str, Any]) -> list[str]:
+    """Return the command that registers a pod or a gateway, and writes Envoy's files."""
+    programs = (jq_program("text.jq", "annotations.jq"), *map(mesh_program, ("registrations.jq", "envoy_files.jq")))
+    return shell(SCRIPTS / "join.sh", *programs, json.dumps(bootstrap, separators=(",", ":")))
 
 
 def _registration_container(register: Any, naming: Naming, bootstrap: dict[str, Any]) -> ContainerArgsDict:
-    """Return the container that registers the pod, with what makes it register Envoy too, and write Envoy's files."""
+    """Return the container that runs join.sh. It has the user, files and variables of the sidecar `register`."""
+    fields = {"NODE_NAME": "spec.nodeName", "MESH_LABEL": f"metadata.labels['{MESH}']"}
     environment = {
         "MESH_PORT": str(MESH_PORT),
         "STATUS_PORT": str(STATUS_PORT),
         "GRPC_PORT": str(GRPC_TLS_PORT),
-        "CLIENT_HOST": naming.host(naming.clients),
+        "SERVER_HOST": naming.host(naming.name),
     }
-    return register | {
-        "command": envoy_command("mesh", bootstrap),
-        "env": [*register["env"], *variables(environment)],
+    node = {"name": "NODE", "value": f"{naming.mesh_node_prefix}$(NODE_NAME)"}
+    container = register | {
+        "command": join_command(bootstrap),
+        "env": [*register["env"], *field_variables(fields), *variables(environment), node],
         "startup_probe": {**_UNTIL_IT_WORKS, "exec_": {"command": ["sh", "-c", _WAIT_FOR_BOOTSTRAP]}},
     }
+    del container["lifecycle"]
+    return container
 
 
 def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict:
@@ -164,7 +178,6 @@ def _envoy(register: Any, image: str, resources: Resources) -> ContainerArgsDict
             "http_get": {"path": "/health", "port": STATUS_PORT},
             "period_seconds": 1,
             "timeout_seconds": 5,
-            "success_threshold": _KNOWN_AFTER_SECONDS,
         },
         "resources": requirements(resources),
         "security_context": register["security_context"],

@@ -9,7 +9,7 @@ from consul_cluster.consul.gateway_entries import listener_name
 from consul_cluster.mesh.envoy import envoy_bootstrap
 from consul_cluster.mesh.tracing import gateway_sampling
 from consul_cluster.settings import Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
+from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 
 STARTED_PATH = "/started"
 """The path at which Envoy answers with 200 if it has all ports and certificates of the settings."""
@@ -29,12 +29,16 @@ def _listens(port: int) -> _Expectation:
 _HAS_A_LISTENER = _Expectation("/config_dump?resource=dynamic_listeners&mask=active_state.version_info", "version_info")
 
 # The terminating gateway listens also without a service. It gets the certificate of each service that it may serve.
-_SERVES = {MESH_GATEWAY: _listens(MESH_PORT), TERMINATING_GATEWAY: _Expectation("/certs", "/svc/")}
+_HAS_A_SERVICE = _Expectation("/certs", "/svc/")
+
+# Consul leaves out the services for which a gateway has no certificate yet, and signs none during an election.
+_HOLD_SECONDS = 5
 
 
 def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     """Return the template of Envoy's bootstrap, in which /health and STARTED_PATH say whether the gateway serves."""
-    bootstrap = envoy_bootstrap(settings.tracing)
+    is_api = gateway in settings.api_gateways
+    bootstrap = envoy_bootstrap(settings.tracing) if is_api else envoy_bootstrap(settings.tracing, _HOLD_SECONDS)
     # raise_limits.sh writes to the second layer.
     layers: list[Any] = [
         {"name": "gateway", "static_layer": gateway_sampling(settings.tracing)},
@@ -45,7 +49,8 @@ def gateway_bootstrap(gateway: str, settings: Settings) -> dict[str, Any]:
     admin = next(cluster for cluster in static["clusters"] if cluster["name"] == "admin")
     (status,) = (listener for listener in static["listeners"] if listener["name"] == "status")
     filters = status["filter_chains"][0]["filters"][0]["typed_config"]["http_filters"]
-    expected = {"/health": [_SERVES.get(gateway, _HAS_A_LISTENER)], STARTED_PATH: [*_at_start(gateway, settings)]}
+    at_start = [*_at_start(gateway, settings)]
+    expected = {"/health": [_HAS_A_LISTENER if is_api else _listens(MESH_PORT)], STARTED_PATH: at_start}
     names = {each: f"serves-{index}" for index, each in enumerate(dict.fromkeys(chain(*expected.values())))}
     static["clusters"] += [_checking(admin, name, each) for each, name in names.items()]
     filters[:1] = [_answering(filters[0], path, [names[each] for each in expected[path]]) for path in expected]
@@ -57,7 +62,7 @@ def _at_start(gateway: str, settings: Settings) -> Iterator[_Expectation]:
         yield _listens(MESH_PORT)
     # Consul sends nothing for a service without instances, and only external services are sure to have some.
     if gateway == TERMINATING_GATEWAY and settings.terminating_gateway.keys() & settings.external_services:
-        yield _SERVES[gateway]
+        yield _HAS_A_SERVICE
     for listener in settings.listeners_of(gateway):
         yield _listens(listener.port)
         if listener.tls_secret:

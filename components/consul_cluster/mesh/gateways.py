@@ -21,14 +21,12 @@ from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import cluster_mesh_sidecar, envoy_command, most_requests
+from consul_cluster.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
 from consul_cluster.settings.gateway_settings import (
-    GATEWAY_DRAIN_SECONDS,
     MESH_GATEWAY,
-    TERMINATING_GATEWAY,
     GatewayPods,
     gateway_service,
 )
@@ -58,7 +56,10 @@ _DRAIN = (
 _ALIVE_PATH = "/metrics?filter=server.live"
 
 # The sidecar's variables that a gateway has too. The others are for annotations, and for a login.
-_SHARED = ("CLIENT_URL", "CLIENT_HOST", "POD_NAME", "POD_UID", "POD_IP", "MESH_PORT", "STATUS_PORT", "GRPC_PORT")
+_SHARED = (
+    *("CLIENT_URL", "SERVER_HOST", "MESH_PORT", "STATUS_PORT", "GRPC_PORT"),
+    *("POD_NAME", "POD_NAMESPACE", "POD_UID", "POD_IP", "NODE_NAME", "NODE", "MESH_LABEL"),
+)
 
 
 def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
@@ -107,22 +108,16 @@ def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> 
     secrets = [(f"secret-{index}", *each) for index, each in enumerate(folders)]
     own = {**_definition(gateway, cluster), "CONFIG_DIR": CONFIG_DIR, **token_environment(acl)}
     register |= {
-        "command": envoy_command("gateway", gateway_bootstrap(gateway, settings)),
+        "command": join_command(gateway_bootstrap(gateway, settings)),
         "env": [*(each for each in register["env"] if each["name"] in _SHARED), *variables(own)],
         "volume_mounts": [run, CONFIG_MOUNT, *token_mounts(acl)],
+        "lifecycle": {"pre_stop": {"exec_": {"command": ["sh", "-c", _DRAIN]}}},
     }
-    hook = register["lifecycle"]["pre_stop"]["exec_"]["command"]
-    # Envoy learns of new instances only while it is registered. The callers of the other gateways follow the catalog.
-    delay = size.drain_seconds - GATEWAY_DRAIN_SECONDS if gateway in settings.api_gateways else 0
-    hook[-1] = f"{_DRAIN}; sleep {delay}; {hook[-1]}" if delay else f"{hook[-1]}; {_DRAIN}"
     del envoy["restart_policy"], envoy["startup_probe"]["tcp_socket"]
     envoy["startup_probe"] |= {
         "http_get": {"path": STARTED_PATH, "port": STATUS_PORT},
         "failure_threshold": _START_SECONDS,
     }
-    if gateway == TERMINATING_GATEWAY:
-        # Its callers follow its health in Consul. An update must not wait for services that are not deployed yet.
-        envoy["readiness_probe"]["http_get"]["path"] = STARTED_PATH
     envoy |= {
         "lifecycle": sleep_before_stop(size.drain_seconds),
         "liveness_probe": {"http_get": {"path": _ALIVE_PATH, "port": STATUS_PORT}, "timeout_seconds": 5},
@@ -148,10 +143,10 @@ def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> 
 
 
 def _definition(gateway: str, cluster: Cluster) -> dict[str, str]:
-    """Return the variables from which definition.jq makes the gateway's service definition."""
-    naming, address = cluster.naming, cluster.settings.mesh_gateway_address
+    """Return the variables from which registrations.jq makes the gateway's registration."""
+    address = cluster.settings.mesh_gateway_address
     kind = "api" if gateway in cluster.settings.api_gateways else gateway
     definition = {"SERVICE": gateway_service(gateway), "GATEWAY_KIND": f"{kind}-gateway"}
     if gateway == MESH_GATEWAY and address:
-        definition |= {"PUBLIC_ADDRESS": address, "GATEWAY_HOST": naming.host(naming.gateway(gateway))}
+        definition["PUBLIC_ADDRESS"] = address
     return definition

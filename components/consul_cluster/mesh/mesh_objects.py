@@ -14,6 +14,7 @@ from consul_cluster.identity import CLIENT
 from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.mesh.envoy import STATUS_PORT_NAME
+from consul_cluster.mesh.mesh_sync import create_pods_service
 from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import Peers, in_namespaces, scrapers, tcp
@@ -21,8 +22,8 @@ from consul_cluster.settings import Settings
 from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 
 
-def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkPolicy]:
-    """Create each of `mesh_namespaces` with a NetworkPolicy, and a PodMonitor if the Prometheus Operator monitors."""
+def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.CustomResource]:
+    """Create each of `mesh_namespaces` with a NetworkPolicy and a Service, and a PodMonitor for the Operator."""
     naming, settings = cluster.naming, cluster.settings
     name = f"{naming.name}-mesh"
     if settings.mesh_namespaces and settings.monitoring == "operator":
@@ -31,20 +32,28 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[NetworkP
     # The names of two clusters may be equal, if their namespaces differ.
     unique = cluster.namespace.apply(lambda own: f"{name}.{own}")
 
-    def close(namespace: str) -> NetworkPolicy:
+    made: list[pulumi.CustomResource] = []
+    for namespace in settings.mesh_namespaces:
         own = f"{name}-{namespace}"
         existing = ensure_namespace(own, namespace, settings, opts)
         metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
         metadata["annotations"] = MESH_POLICY_WAIVER
-        return NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts)
-
-    return [close(namespace) for namespace in settings.mesh_namespaces]
+        made.append(NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts))
+        if namespace != naming.namespace:
+            made.append(create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))
+    if settings.mesh_namespaces:
+        # Also without gateways, so that the mesh sync deletes the instances of the last one.
+        made.append(create_pods_service(f"{name}-pods", cluster.namespace, cluster, opts))
+    return made
 
 
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
     """Return the spec of the NetworkPolicy with which the pods of the mesh take calls only at Envoy's ports. Pure."""
     (home,) = in_namespaces([naming.namespace])
-    watchers: Peers = [{**home, "pod_selector": {"match_labels": naming.labels(CLIENT)}}, *scrapers(settings)]
+    # Clients check the pods whose sidecars are of earlier versions.
+    checkers = (naming.labels(CLIENT), naming.workload_labels(naming.mesh_sync))
+    watchers: Peers = [{**home, "pod_selector": {"match_labels": labels}} for labels in checkers]
+    watchers += scrapers(settings)
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
     for gateway in (name for name in settings.gateways if name != TERMINATING_GATEWAY):
         callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway(gateway))}})

@@ -15,6 +15,7 @@ from pulumi_kubernetes.networking.v1 import (
     NetworkPolicySpecArgsDict,
 )
 
+from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import (
     CLIENT_TLS_PORTS,
@@ -149,6 +150,20 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     yield sync, servers, tcp(HTTPS_PORT)
     if settings.register_services:
         yield sync, _ANYBODY, _KUBERNETES_API
+    if settings.mesh_namespaces:
+        yield from _mesh_connections(naming, settings)
+
+
+def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    """Yield the connections of Envoys to the servers, and those of the mesh sync."""
+    servers, sync = _pods(naming.labels(SERVER)), _pods(naming.workload_labels(naming.mesh_sync))
+    (labelled,) = _pods(MESH_LABELS)
+    mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
+    gateways = [each for name in settings.gateways for each in _pods(naming.workload_labels(naming.gateway(name)))]
+    yield mesh + gateways, servers, tcp(GRPC_TLS_PORT)
+    yield sync, servers, tcp(HTTPS_PORT)
+    yield sync, _ANYBODY, _KUBERNETES_API
+    yield sync, mesh, tcp(STATUS_PORT)
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
@@ -169,12 +184,12 @@ def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connect
     """Yield the connections of the gateways."""
     pods = {name: _pods(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
     clients, mesh = _pods(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
+    # Until an update has replaced them, gateways of earlier versions get xDS from a client, which also checks them.
     for gateway in pods.values():
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
         yield clients + scrapers(settings), gateway, tcp(STATUS_PORT)
     for_peers, terminating = pods.get(MESH_GATEWAY, []), pods.get(TERMINATING_GATEWAY, [])
     yield for_peers, mesh + terminating, tcp(MESH_PORT)
-    # The clients check this port behind a load balancer, and in the pods of earlier versions.
     yield clients, for_peers, tcp(MESH_PORT)
     if settings.mesh_gateway_address:
         # The load balancer admits only the peers, and its calls come from nodes.

@@ -65,7 +65,8 @@ class Services:
     With a DaemonSet, `clients` has one address too, which leads to the client on the caller's node.
     `by_server` has one Service for each server, by the server's name. A server advertises the address of its Service.
     With `serverAddresses`, it advertises that of its Service in `load_balanced`. `by_client` is the same for clients
-    that keep their address. `client_api` leads each caller to one client.
+    that keep their address. `client_api` leads each caller to one client. With a mesh, `xds` leads Envoys to the
+    servers that are ready.
     """
 
     servers: Service
@@ -76,10 +77,11 @@ class Services:
     load_balanced: Mapping[str, Service]
     ui: Service
     dns: Service
+    xds: Service | None
 
 
 def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
-    """Create the Services of a cluster: one for each agent that keeps its address, and five for groups of agents.
+    """Create the Services of a cluster: one for each agent that keeps its address, and others for groups of agents.
 
     `pulumi up` need not wait for their endpoints: the health check waits for the agents.
     """
@@ -120,7 +122,8 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         opts=opts,
     )
     dns, client_api = _create_dns(cluster, opts), _create_client_api(cluster, opts)
-    return Services(servers, clients, by_server, by_client, client_api, _create_load_balanced(cluster, opts), ui, dns)
+    balanced, xds = _create_load_balanced(cluster, opts), _create_xds(cluster, opts)
+    return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns, xds)
 
 
 def create_gateway_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> dict[str, Service]:
@@ -172,6 +175,7 @@ def unknown_services(naming: Naming, settings: Settings) -> Iterator[Problem]:
     servers = naming.server_pods(settings.server_replicas)
     names = [
         *(naming.name, naming.clients, naming.client_api, naming.dns_service, naming.ui_service),
+        *([naming.xds_service] if settings.mesh_namespaces else ()),
         *servers,
         *(map(_load_balancer, servers) if settings.server_addresses else ()),
         *_stable_clients(naming, settings),
@@ -225,6 +229,15 @@ def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
         spec["session_affinity"] = "ClientIP"
     metadata = _metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT)
     return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
+
+
+def _create_xds(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service | None:
+    """Create the Service for Envoys, if there is a mesh. A server that still replays its log is not ready."""
+    if not cluster.settings.mesh_namespaces:
+        return None
+    name = cluster.naming.xds_service
+    spec: ServiceSpecArgsDict = {"selector": cluster.naming.labels(SERVER), "ports": [_GRPC_PORT]}
+    return Service(name, metadata=_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
 
 
 def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:

@@ -14,6 +14,7 @@ import typer
 
 from consul_cluster.operations.adoption.adopt import adopt as adopt_cluster
 from consul_cluster.operations.explain.cli import explain
+from consul_cluster.operations.maintenance import maint
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.peering.cli import peer
 from consul_cluster.operations.recorded_clusters import cluster_of
@@ -110,6 +111,7 @@ def _print_status(stack: str, component: str | None, namespace: str | None, *, j
 
 
 app.command()(explain)
+app.command()(maint)
 
 
 @app.command()

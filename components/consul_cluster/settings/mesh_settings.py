@@ -29,9 +29,9 @@ class MeshSettings(Topic):
             allowed="a list of namespaces that are in clientNamespaces; no entry twice; needs aclEnabled, "
             "and registerPods or serviceLogins",
             change=rolling(
-                "in place, for pods that are created afterwards; a rolling update if it changes what "
-                "`connectNativeApi: auto` does; removing an entry opens the ports of its pods, and with `registerPods` "
-                "Kubernetes refuses new pods with the annotation"
+                "in place, for pods that are created afterwards; a rolling update for the first entry, and when the "
+                "last is removed; removing an entry takes its pods out of the catalog and opens their ports, and with "
+                "`registerPods` Kubernetes refuses new pods with the annotation"
             ),
         ),
     ] = ()

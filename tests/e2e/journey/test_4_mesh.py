@@ -50,6 +50,15 @@ def test_there_is_no_way_around_envoy(mesh: Consul) -> None:
     )
 
 
+def test_only_the_mesh_reaches_the_servers_and_only_their_grpc_port(mesh: Consul) -> None:
+    def is_closed(caller: str, port: int) -> bool:
+        return "(28)" in call(mesh, caller, f"consul-0.{E2E_NAMESPACE}:{port}")
+
+    assert not is_closed("deployment/web", 8503)
+    assert is_closed("deployment/web", 8501)
+    assert is_closed("outsider", 8503)
+
+
 def test_a_job_calls_from_its_start_and_ends_and_another_service_is_denied(mesh: Consul, consul: Consul) -> None:
     def job(name: str) -> dict[str, Any]:
         made = application(name, [*CURL, "127.0.0.1:5432"], mesh="db:5432")

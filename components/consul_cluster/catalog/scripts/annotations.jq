@@ -1,5 +1,5 @@
 # Print what the pod's annotations say, from the variables PORT, CHECK, TAGS, META, MESH, UPSTREAMS and CONTAINERS.
-# annotation_rules.py and containers.py describe their forms. $role is that of register.sh.
+# annotation_rules.py and containers.py describe their forms. A check runs every $interval seconds.
 
 def containers: env.CONTAINERS // "" | if . == "" then [] else fromjson end;
 
@@ -18,9 +18,6 @@ def upstreams: plain_items | map(select(contains(":")) | pair(":") | {name: (.ke
 # The pod's host aliases lead the usual names of an upstream to the address of its position: admission.py.
 def named_upstreams: env.UPSTREAMS // "" | upstreams | to_entries | map(.value + {address: "127.0.1.\(.key + 1)"});
 
-# Checks run more often than most probes, so that a new pod gets calls soon.
-def interval: if $role == "mesh" then 1 else 2 end;
-
 # How many checks of $seconds each fit into the time that the probe needs for $threshold results; at least $threshold.
 def scaled($threshold; $seconds): [$threshold, (($threshold - 1) * (.periodSeconds // 10) / $seconds | floor) + 1] | max;
 
@@ -33,8 +30,8 @@ def probe: . as $container | .readinessProbe // empty | (.timeoutSeconds // 1) a
     + {
         container: $container.name,
         $timeout,
-        failures: scaled(.failureThreshold // 3; interval + $timeout),
-        successes: scaled(.successThreshold // 1; interval)
+        failures: scaled(.failureThreshold // 3; $interval + $timeout),
+        successes: scaled(.successThreshold // 1; $interval)
     }
     | select((.host // "") == "") | .port |= port([$container]);
 

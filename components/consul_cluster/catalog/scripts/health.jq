@@ -6,7 +6,7 @@ def line: gsub("\\s+"; " ");
 def is_maintenance: .CheckID | startswith("_service_maintenance:");
 
 (.Checks? // .) | map(select($node == "" or .Node == $node)) | select(. != [])
-| map(select(is_maintenance or (.CheckID | test(":(sidecar|closed)$")) | not)) as $own
+| map(select(is_maintenance or (.CheckID | endswith(":sidecar")) | not)) as $own
 | ($own | map(select(.Status != "passing"))) as $failing
 | last.Node,
   if $failing == [] then "passing" else $failing | map(select(.Output != "").Status) | min // "" end,

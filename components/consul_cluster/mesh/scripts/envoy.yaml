@@ -1,16 +1,15 @@
 # Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.39.0/api-v3/config/bootstrap/v3/bootstrap.proto. envoy_files.jq
 # replaces each @NAME@ with that variable, and adds a cluster for each check of the application.
 # Reasons: mesh/README.md.
-node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default } }
+node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default, node_name: "@NODE@" } }
 admin: { address: { pipe: { path: admin.sock } } }
 dynamic_resources:
-  # Envoy must not wait: its configuration comes through its own listener `client`.
-  cds_config: { ads: {}, initial_fetch_timeout: 0.001s }
-  lds_config: { ads: {}, initial_fetch_timeout: 0.001s }
+  cds_config: { ads: {} }
+  lds_config: { ads: {} }
   ads_config:
     api_type: DELTA_GRPC
     grpc_services:
-      - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: 0.5s, max_interval: 2s } } }
+      - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: 0.5s, max_interval: 10s } } }
 # With Envoy's default of 100, it would refuse every HTTP listener: Consul's regular expressions for intentions are larger.
 layered_runtime: { layers: [{ name: base, static_layer: { re2.max_program_size.error_level: 1048576 } }] }
 # Without a limit, Envoy logs a warning. Its memory is the real limit.
@@ -35,17 +34,6 @@ stats_config:
     - { tag_name: consul.upstream.datacenter, regex: '(?:tcp|http)\.upstream\.((?:[^.]+\.){3}([^.]+)\.)' }
 static_resources:
   listeners:
-    # A failed health check closes only the connections of a TCP proxy, so the xDS stream passes one.
-    - name: client
-      address: { pipe: { path: client.sock } }
-      filter_chains:
-        - filters:
-            - name: client
-              typed_config:
-                "@type": type.googleapis.com/envoy.extensions.filters.network.tcp_proxy.v3.TcpProxy
-                stat_prefix: client
-                cluster: client
-                idle_timeout: 0s
     - name: status
       address: { socket_address: { address: "@POD_IP@", port_value: "@STATUS_PORT@" } }
       filter_chains:
@@ -75,26 +63,13 @@ static_resources:
       load_assignment:
         cluster_name: admin
         endpoints: [{ lb_endpoints: [{ endpoint: { address: { pipe: { path: admin.sock } } } }] }]
-    - name: client
+    - name: xds
       type: EDS
-      eds_cluster_config: { eds_config: { path_config_source: { path: "@PWD@/client.yaml" } } }
-      connect_timeout: 2s
-      # TCP_USER_TIMEOUT, in milliseconds: a check or stream fails if the client acknowledges no packet. Without it, Envoy takes a
-      # stopped client for healthy for 10 s, connects to its new agent, gets a partial configuration, and drops calls.
-      upstream_bind_config: { socket_options: [{ level: 6, name: 18, int_value: 2000 }] }
-      # A client keeps the xDS stream open after it has lost the proxy's registration. This check closes the stream.
-      health_checks:
-        - http_health_check:
-            path: /v1/agent/service/@PROXY_ID@
-            request_headers_to_add: [{ header: { key: x-consul-token, value: "%UPSTREAM_METADATA(consul:token)%" } }]
-          tls_options: { alpn_protocols: [http/1.1] }
-          timeout: 10s
-          interval: 2s
-          no_traffic_interval: 2s
-          healthy_threshold: 1
-          unhealthy_threshold: 1
-      close_connections_on_host_health_failure: true
-      common_lb_config: { healthy_panic_threshold: { value: 0 } }
+      eds_cluster_config: { eds_config: { path_config_source: { path: "@PWD@/xds.yaml" } } }
+      # The kernel of a busy server still acknowledges packets. A server is lost after 3 s without any (TCP_USER_TIMEOUT).
+      connect_timeout: 15s
+      upstream_connection_options: { tcp_keepalive: { keepalive_time: 1, keepalive_interval: 1 } }
+      upstream_bind_config: { socket_options: [{ level: 6, name: 18, int_value: 3000 }] }
       transport_socket:
         name: tls
         typed_config:
@@ -103,17 +78,15 @@ static_resources:
             alpn_protocols: [h2]
             combined_validation_context:
               default_validation_context:
-                match_typed_subject_alt_names: [{ san_type: DNS, matcher: { exact: "@CLIENT_HOST@" } }]
+                match_typed_subject_alt_names: [{ san_type: DNS, matcher: { exact: "@SERVER_HOST@" } }]
               validation_context_sds_secret_config:
                 name: ca
                 sds_config: { path_config_source: { path: "@PWD@/ca.yaml" } }
-    - name: xds
-      type: EDS
-      eds_cluster_config: { eds_config: { path_config_source: { path: "@PWD@/xds.yaml" } } }
       typed_extension_protocol_options:
         envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
           "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
-          explicit_http_config: { http2_protocol_options: {} }
+          # For a server that hangs. Consul allows a ping every 15 s.
+          explicit_http_config: { http2_protocol_options: { connection_keepalive: { interval: 16s, timeout: 10s } } }
           http_filters:
             - name: token
               typed_config:
@@ -121,5 +94,15 @@ static_resources:
                 mutations:
                   request_mutations:
                     - append: { header: { key: x-consul-token, value: "%UPSTREAM_METADATA(consul:token)%" } }
+            # Hold back the start of a stream. Envoy's Lua cannot sleep, but a request whose body never comes waits for its time-out.
+            - name: hold
+              typed_config:
+                "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
+                default_source_code:
+                  inline_string: >-
+                    function envoy_on_response(stream)
+                    local request = {[":method"] = "POST", [":path"] = "/ready", [":authority"] = "envoy", ["content-length"] = "1"}
+                    stream:httpCall("admin", request, nil, @HOLD_MS@)
+                    end
             - name: codec
               typed_config: { "@type": type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec }

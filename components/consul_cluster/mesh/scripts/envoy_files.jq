@@ -1,12 +1,11 @@
 # Print Envoy's file with the name $file. Reasons: mesh/README.md.
-# The inputs are what annotations.jq prints, and the client's node in the catalog. $template is envoy.yaml, $proxy the proxy's ID,
-# $ca the CA certificates, and $header has the token.
+# The inputs are the ConfigMap, and what annotations.jq prints. $template is envoy.yaml, $proxy the proxy's ID, and $header has the token.
 
 def typed($type): {"@type": "type.googleapis.com/envoy.\($type)"} + .;
 
 def endpoints($cluster): {cluster_name: $cluster, endpoints: [{lb_endpoints: [.]}]};
 
-# The only endpoint of a cluster has the token as its metadata.
+# The servers' endpoint has the token as its metadata.
 def assignment: {endpoint: ., metadata: {filter_metadata: {consul: {token: ($header | ltrimstr("X-Consul-Token: ") | rtrimstr("\n"))}}}}
     | {resources: [endpoints($file) | typed("config.endpoint.v3.ClusterLoadAssignment")]};
 
@@ -41,26 +40,32 @@ def protocol:
 
 # The clusters by which Envoy checks the application, one for each check. Kubernetes sends a probe to the pod's address. At the
 # service's port, a check must take the way of the calls.
-def applications: .ports[0].number as $served | .checks | to_entries[] | "application-\(.key)" as $name | .value
+# Without the annotation, Envoy checks only the connection, and leaves the probes to the kubelet.
+def applications: .ports[0].number as $served | .checks[:if env.CHECK // "" | test("\\S") then null else 1 end]
+    | to_entries[] | "application-\(.key)" as $name | .value
     | (if .container or .forProbe then env.POD_IP else "127.0.0.1" end) as $host
     | {address: (if .port == $served then "127.0.0.1" else $host end), port_value: .port} as $socket_address
     | {$name, load_assignment: ({endpoint: {address: {$socket_address}}} | endpoints($name)), health_checks: [health_check($host)]}
     + protocol;
 
-def bootstrap($node): [applications] as $applications | (env + {PROXY_ID: $proxy, DATACENTER: $node.Datacenter}) as $values
+def bootstrap($datacenter): [applications] as $applications | (env + {PROXY_ID: $proxy, DATACENTER: $datacenter}) as $values
     | $template | (.. | strings | select(contains("@"))) |= gsub("@(?<name>[A-Z_]+)@"; $values[.name])
     | (.. | .cluster_min_healthy_percentages? // empty) += ($applications | map({key: .name, value: {value: 100}}) | from_entries)
     | .static_resources.clusters += $applications;
 
-if $file == "ca" then
-    {resources: [{name: "ca", validation_context: {trusted_ca: {inline_string: $ca}}}
+# Envoy in a pod without the label of the mesh only answers its probes.
+def detached: del(.dynamic_resources, (.static_resources.clusters[] | select(.name == "xds")))
+    | (.. | .cluster_min_healthy_percentages? // empty) = {}
+    | .static_resources.listeners[0] |= (.additional_addresses = [{address} | .address.socket_address.port_value = env.MESH_PORT]);
+
+input.data as $config
+| if $config.servers == null then
+    error("the cluster has no mesh, or is older than this sidecar: set meshNamespaces, and run pulumi up in the cluster's stack")
+elif $file == "ca" then
+    {resources: [{name: "ca", validation_context: {trusted_ca: {inline_string: $config["ca.pem"]}}}
         | typed("extensions.transport_sockets.tls.v3.Secret")]}
 elif $file == "xds" then
-    {address: {pipe: {path: "client.sock"}}} | assignment
+    {address: {socket_address: {address: $config.servers, port_value: env.GRPC_PORT}}} | assignment
 else
-    input as $pod | input.Node as $node
-    | if $file == "envoy" then $pod | bootstrap($node) else {
-        address: {socket_address: {address: $node.Address, port_value: (env.GRPC_PORT | tonumber)}},
-        health_check_config: {port_value: (env.CLIENT_URL | split(":")[-1] | tonumber)}
-    } | assignment end
+    input | bootstrap($config.datacenter) | if env.MESH_LABEL == "true" then . else detached end
 end

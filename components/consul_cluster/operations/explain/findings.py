@@ -6,13 +6,16 @@ from typing import NamedTuple
 
 from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, UPSTREAMS
 from consul_cluster.catalog.cel import PREFIX
-from consul_cluster.consul.agent_config import HTTPS_PORT, MESH_PORT
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY
-from consul_cluster.kubernetes.pod_state import ENDING, pod_state
+from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Facts, Json, Upstream, init_containers
 from consul_cluster.operations.merged_names import judge_name
 
 _REPLACE = "replace the pod, for example with kubectl rollout restart"
+_REPAIR_SYNC = (
+    "Run consul-cluster status. If the pod's namespace has no Service consul-mesh-pods*, run pulumi up --refresh"
+)
 
 
 class Finding(NamedTuple):
@@ -123,6 +126,8 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
     if missing := [name for name in wanted if name not in init_containers(pod)]:
         first = "Only new pods get it:" if settings.get("registerPods") else "Set registerPods, run pulumi up, and"
         return f"the pod has no container {missing[0]}", f"{first} {_REPLACE}"
+    if _is_meshed(pod) and pod["metadata"].get("labels", {}).get(MESH) != "true":
+        return f"the pod has no label {MESH}=true", f"Add it to the pod template if it has the sidecars, and {_REPLACE}"
     if pod_state(pod) == ENDING:
         return "the pod is stopping", "Look at the pod that replaces it"
     states = {each["name"]: each["state"] for each in pod["status"].get("initContainerStatuses", ())}
@@ -151,6 +156,8 @@ def _connect(facts: Facts) -> str:
         return "Correct the pod's annotations, or the port of its probe: docs/applications.md"
     if facts.pod["spec"].get("hostNetwork"):
         return "Remove hostNetwork: such a pod cannot reach the clients"
+    if "mesh sync" in facts.log:
+        return _REPAIR_SYNC
     if "may not log in" in facts.log:
         return "Add the ServiceAccount to serviceLogins, where others may have reserved its name, and run pulumi up"
     return (
@@ -175,6 +182,8 @@ def _check(facts: Facts) -> tuple[str, str]:
         return f"{instance} is in maintenance at {node}: {check['Notes']}", remedy
     if check["CheckID"].endswith(":closed"):
         return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
+    if check.get("Type", "").startswith("pod-") and (outside := _outside_application(facts, instance)):
+        return outside
     # The catalog gets an output late if the status stays the same.
     said = " ".join(check["Output"].split())[:200] or _last_line(facts)
     text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {said}"
@@ -187,6 +196,17 @@ def _check(facts: Facts) -> tuple[str, str]:
     )
     ready = f"Make the application ready (the pod: {pod_state(facts.pod)})"
     return text, f"{ready}. If it is ready, check that it {reach}: docs/workloads.md"
+
+
+def _outside_application(facts: Facts, instance: str) -> tuple[str, str] | None:
+    """Return why an instance in the mesh is critical, unless the application is the cause."""
+    started = {each["name"]: each.get("started") for each in facts.pod["status"]["initContainerStatuses"]}
+    if not started[ENVOY]:
+        allow = f"Allow the pod to reach port {GRPC_TLS_PORT} of the servers, if its namespace has NetworkPolicies"
+        return f"the Envoy of {instance} has not started", f"{allow}. Read its log: {logs(facts.pod, ENVOY)}"
+    if pod_state(facts.pod) == READY:
+        return f"the pod is ready, but the mesh sync has not made {instance} healthy", _REPAIR_SYNC
+    return None
 
 
 def _failing(entry: Json) -> list[Json]:

@@ -104,9 +104,10 @@ def missing_services(server: Server, registrations: Sequence[Registration]) -> s
 
 
 def _services(server: Server, foreign: Set[str] = frozenset()) -> dict[str, dict[str, Any]]:
-    """Return the services of nodes without an agent. Agents register their own services again after a restore."""
+    """Return the services of nodes without an agent. Agents and the pods of the mesh register theirs again."""
     # The temporary server adds itself and removes the agents while this runs. A node that is gone has no services.
-    nodes = {node["Node"] for node in server.call("catalog/nodes")} - foreign
+    nodes = {node["Node"] for node in server.call("catalog/nodes") if "mesh-sync" not in (node.get("Meta") or ())}
+    nodes -= foreign
     # An agent has the check `serfHealth`. Another program, such as consul-esm, registers a node without this check.
     agents = {check["Node"] for check in server.call("health/state/any") if check["CheckID"] == "serfHealth"}
     found = [server.call(f"catalog/node-services/{quote(node, safe='')}") for node in nodes - agents]

@@ -145,7 +145,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync)
+    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync, naming.mesh_sync)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
     asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]

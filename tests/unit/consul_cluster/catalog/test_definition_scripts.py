@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from consul_cluster.catalog.sidecar import sidecar_command
 from tests.support.image import image_command
+from tests.support.registrations import registrations
 
 POD = {"SERVICE": "web", "POD_IP": "10.0.0.1", "POD_NAME": "a", "POD_NAMESPACE": "b", "PORT": "80"}
 
@@ -20,12 +21,12 @@ TEXTS = st.text("a1 =,\\\"'`$%&{}ü€", min_size=1).map(str.strip).filter(bool)
 SEPARATORS = st.sampled_from([",", " , ", "\n", "\r\n", "\n\n  "])
 
 
-def definition(role: str = "service", stopping: str = "", **environment: str) -> dict[str, Any]:
-    *_, annotations, program = sidecar_command(role)
-    named = {"role": role, "id": "web-1", "status": "passing", "stopping": stopping, "maintenance": ""}
+def definition(**environment: str) -> dict[str, Any]:
+    *_, annotations, program = sidecar_command()
+    named = {"id": "web-1", "status": "passing", "maintenance": ""}
     options = [word for name, value in named.items() for word in ("--arg", name, value)]
     jq, variables = image_command("jq"), POD | environment
-    pod = subprocess.check_output([*jq, *options, "--null-input", annotations], env=variables)
+    pod = subprocess.check_output([*jq, "--argjson", "interval", "2", "--null-input", annotations], env=variables)
     return json.loads(subprocess.check_output([*jq, *options, program], input=pod, env=variables))
 
 
@@ -154,37 +155,36 @@ def test_the_variables_of_a_service_named_mesh_change_nothing() -> None:
     assert definition(MESH_PORT="tcp://10.0.0.9:80", STATUS_PORT="tcp://10.0.0.9:80") == definition()
 
 
-def in_mesh(**environment: str) -> dict[str, Any]:
-    return definition("mesh", MESH_PORT="20000", STATUS_PORT="20001", **environment)
+def upstreams_of(**environment: str) -> list[tuple[str, str, int]]:
+    found = registrations(**environment)[-1]["Service"]["Proxy"]["Upstreams"]
+    return [(each["DestinationName"], each["LocalBindAddress"], each["LocalBindPort"]) for each in found]
 
 
 @given(st.dictionaries(NAMES, st.integers(1024, 65535)), SEPARATORS | st.just(",\n"), st.sampled_from([":", " : "]))
 def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, colon: str) -> None:
-    found = in_mesh(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
-    local = "127.0.0.1"
-    expected = [
-        {"DestinationName": name, "LocalBindAddress": local, "LocalBindPort": port} for name, port in upstreams.items()
-    ]
-    assert found["Connect"]["SidecarService"]["Proxy"] == {"LocalServiceAddress": local, "Upstreams": expected}
+    found = upstreams_of(MESH=separator.join(f"{name}{colon}{port}" for name, port in upstreams.items()))
+    assert found == [(name, "127.0.0.1", port) for name, port in upstreams.items()]
 
 
 @pytest.mark.parametrize("mesh", ["true", " True\n", "false"])
-def test_a_pod_in_the_mesh_is_checked_through_its_envoy(mesh: str) -> None:
-    found = in_mesh(MESH=mesh, CHECK="grpc")
-    assert found["Connect"]["SidecarService"]["Proxy"]["Upstreams"] == []
-    assert found["Checks"][0]["HTTP"] == "http://10.0.0.1:20001/health"
+def test_a_boolean_is_no_upstream(mesh: str) -> None:
+    assert upstreams_of(MESH=mesh) == []
 
 
-@pytest.mark.parametrize("pod", [{}, {"PORT": ""}, {"stopping": "soon"}])
-def test_a_pod_without_a_port_or_that_stops_takes_no_calls(pod: dict[str, str]) -> None:
-    found = in_mesh(**pod)
-    for service in (found, found["Connect"]["SidecarService"]):
-        assert ("Takes calls" in [check["Name"] for check in service["Checks"]]) == bool(pod)
+@pytest.mark.parametrize(
+    ("pod", "names"),
+    [
+        ({"CHECK": " \n"}, ["Kubernetes readiness"]),
+        ({"CHECK": "grpc"}, ["Application"]),
+        ({"PORT": ""}, ["Kubernetes readiness", "Takes calls"]),
+    ],
+)
+def test_an_instance_and_its_proxy_have_the_same_checks(pod: dict[str, str], names: list[str]) -> None:
+    assert [[check["Name"] for check in each["Checks"]] for each in registrations(**pod)] == [names, names]
 
 
 @given(st.dictionaries(NAMES, st.integers(1, 65535)), st.sampled_from(["", ".shop", ".shop.svc.a.b"]), SEPARATORS)
 def test_each_named_upstream_has_its_own_address(ports: dict[str, int], rest: str, separator: str) -> None:
     written = separator.join(["", *(f"{name}{rest} : {port}" for name, port in ports.items()), ""])
-    found = definition("mesh", MESH="db:5432", UPSTREAMS=written, MESH_PORT="20000")["Connect"]["SidecarService"]
     named = [(name, f"127.0.1.{place}", port) for place, (name, port) in enumerate(ports.items(), 1)]
-    assert [tuple(each.values()) for each in found["Proxy"]["Upstreams"]] == [("db", "127.0.0.1", 5432), *named]
+    assert upstreams_of(MESH="db:5432", UPSTREAMS=written) == [("db", "127.0.0.1", 5432), *named]

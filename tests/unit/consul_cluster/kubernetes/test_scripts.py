@@ -11,6 +11,8 @@ from hypothesis import strategies as st
 
 from consul_cluster.kubernetes.scripts import LIBRARY, in_sequence, read_program, with_library, without_comments
 from tests.support.graph import PEERS, SNAPSHOTS, declare, development
+from tests.support.image import run_in_image
+from tests.support.scripts import write_program
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 
@@ -41,6 +43,14 @@ def test_code_gets_what_it_uses_of_the_library() -> None:
     assert defined(with_library("# retry\necho --retry a/call")) == []
     assert defined(with_library("ask a $KEYRING_PATH")) == ["pick", "request", "call", "ask", "KEYRING_PATH"]
     assert defined(with_library(" ".join(defined(LIBRARY.read_text())))) == defined(LIBRARY.read_text())
+
+
+@pytest.mark.parametrize(("step", "most"), [(0, 0.25), (3, 2), (10**6, 30)])
+def test_pauses_grow_up_to_a_limit_and_differ(tmp_path: Path, step: int, most: float) -> None:
+    write_program(tmp_path, "sleep", "echo $1")
+    program = with_library(f"for _ in $(seq 20); do back_off {step} 30; done")
+    pauses = [*map(float, run_in_image(tmp_path, ["sh", "-c", program], {})[1].split())]
+    assert most / 2 - 0.01 <= min(pauses) < max(pauses) <= most
 
 
 def test_programs_in_a_sequence_share_nothing_and_end_at_a_failure(tmp_path: Path) -> None:
@@ -74,7 +84,8 @@ def test_every_pod_has_its_program_without_comments() -> None:
     logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
     inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns")).inputs
     others = declare(development(**logins, register_services=True, terminating_gateway=["db"])).inputs
-    texts = "".join(text for resource in (*inputs.values(), others) for text in strings(resource))
+    plain = declare(development()).inputs
+    texts = "".join(text for resource in (*inputs.values(), others, plain) for text in strings(resource))
     texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
     assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []
 

@@ -25,12 +25,12 @@ def callers(**settings: Any) -> dict[int, list[str]]:
 
 
 def test_only_envoys_ports_are_open() -> None:
-    assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home"]}
+    assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home", "home"]}
 
 
 def test_gateways_may_call_and_prometheus_may_read() -> None:
     found = callers(chart_namespace="gateways", monitoring_namespace="metrics", node_addresses=("10.0.0.0/24",))
-    assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "metrics", "10.0.0.0/24"]}
+    assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "home", "metrics", "10.0.0.0/24"]}
 
 
 def test_the_stack_creates_a_namespace_of_the_mesh_only_if_it_may() -> None:

@@ -62,7 +62,8 @@ def peer_name(peer: dict[str, Any], policies: dict[str, Any]) -> str:
     if "ip_block" in peer:
         return peer["ip_block"]["cidr"]
     if {"pod_selector", "namespace_selector"} <= peer.keys():
-        role = peer["pod_selector"]["match_labels"]["app.kubernetes.io/component"]
+        labels = peer["pod_selector"]["match_labels"]
+        role = "mesh" if labels == {"consul-cluster/mesh": "true"} else labels["app.kubernetes.io/component"]
         return f"{peer_name({'namespace_selector': peer['namespace_selector']}, policies)}/{role}"
     if "pod_selector" in peer:
         (name,) = (name for name, spec in policies.items() if spec["pod_selector"] == peer["pod_selector"])
@@ -206,9 +207,21 @@ def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, 
         f"{callers} -> mesh-gateway 20000",
         *(f"clients -> mesh-gateway {port}" for port in (20000, 20001)),
         "mesh-gateway -> clients 8501,8503",
+        "mesh-gateway -> servers 8503",
         "mesh-gateway -> shop 20000",
         "peer-watch -> servers 8501",
         *(f"{caller} -> {dns} 53" for caller in ("mesh-gateway", "peer-watch") for dns in DNS),
+    }
+
+
+def test_the_mesh_opens_only_its_own_connections() -> None:
+    registering = SHOP | {"register_pods": True}
+    assert allowed(development(**registering, mesh_namespaces=("shop",))) - allowed(development(**registering)) == {
+        "shop/mesh -> servers 8503",
+        "mesh-sync -> servers 8501",
+        "mesh-sync -> anybody 443,6443,8443,16443",
+        "mesh-sync -> shop/mesh 20001",
+        *(f"mesh-sync -> {dns} 53" for dns in DNS),
     }
 
 
@@ -225,6 +238,7 @@ def test_gateways_and_the_sync_have_only_their_connections() -> None:
         "terminating-gateway -> 10.1.0.5/32 5432",
         "terminating-gateway -> anybody 443",
         *(f"{gateway} -> clients 8501,8503" for gateway in gateways),
+        *(f"{gateway} -> servers 8503" for gateway in gateways),
         *(f"clients -> {gateway} 20001" for gateway in gateways),
         "sync -> servers 8501",
         *(f"{caller} -> {dns} 53" for caller in (*gateways, "sync") for dns in DNS),

@@ -11,7 +11,12 @@ from consul_cluster.operations.explain.findings import findings
 
 SETTINGS = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "aclEnabled": True}
 POD = {
-    "metadata": {"name": "web-0", "namespace": "shop", "annotations": {"consul-cluster/mesh": "db:5432"}},
+    "metadata": {
+        "name": "web-0",
+        "namespace": "shop",
+        "labels": {"consul-cluster/mesh": "true"},
+        "annotations": {"consul-cluster/mesh": "db:5432"},
+    },
     "spec": {"serviceAccountName": "web", "initContainers": [{"name": "sidecar"}, {"name": ENVOY}]},
     "status": {
         "phase": "Running",

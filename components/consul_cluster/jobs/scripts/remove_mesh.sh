@@ -1,0 +1,14 @@
+# Remove the nodes that the mesh sync has created, with their instances. It has no token any more.
+#   MANAGEMENT_DIR, ENTRIES_TIMEOUT  as for apply_entries.sh
+set -u
+. library.sh
+
+remove() {
+    local changes
+    choose_management_token && changes=$(ask 'catalog/nodes?node-meta=mesh-sync:true' '.[] | "PUT catalog/deregister \({Node})"') &&
+        send_each "$changes"
+}
+
+main() { retry "$ENTRIES_TIMEOUT" "The instances of the mesh are not removed" remove; }
+
+main

@@ -1,0 +1,59 @@
+"""The pods that give the mesh's instances the readiness of their pods: README.md beside this file, The mesh sync."""
+
+import pulumi
+from pulumi_kubernetes.apps.v1 import Deployment
+from pulumi_kubernetes.core.v1 import Service
+
+from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.catalog.pod_layout import MESH_LABELS, pods_service
+from consul_cluster.catalog.sync_pods import SLICES_RULE, SyncProgram, create_sync_pods
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.agent_config import STATUS_PORT
+from consul_cluster.identity import MESH_SYNC
+from consul_cluster.kubernetes.annotations import SKIP_AWAIT
+from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
+from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.mesh.envoy import SCRIPTS, mesh_program
+
+_WATCH_SECONDS = 10
+
+# A pod must run at all times. Pods with different settings agree about the namespaces that both know.
+_NEW_PODS_FIRST = {"max_surge": "100%", "max_unavailable": 0}
+
+
+def create_pods_service(
+    name: str, namespace: pulumi.Input[str], cluster: Cluster, opts: pulumi.ResourceOptions
+) -> Service:
+    """Create the Service whose EndpointSlices have the readiness of the mesh's pods in a namespace."""
+    metadata = with_extra(
+        {
+            "namespace": namespace,
+            "name": pods_service(cluster.naming),
+            "labels": cluster.naming.labels(),
+            "annotations": SKIP_AWAIT | MESH_SERVICE_WAIVER,
+        },
+        cluster.settings.extra_metadata.services,
+    )
+    return Service(name, metadata=metadata, spec={"cluster_ip": "None", "selector": MESH_LABELS}, opts=opts)
+
+
+def create_mesh_sync(
+    cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
+) -> list[Deployment]:
+    """Create the Deployment, if there is a mesh. The update waits until the catalog is up to date."""
+    naming, settings = cluster.naming, cluster.settings
+    if not settings.mesh_namespaces:
+        return []
+    environment = {
+        "NAMESPACES": " ".join(dict.fromkeys([*settings.mesh_namespaces, naming.namespace])),
+        "SERVICE": pods_service(naming),
+        "NODE_PREFIX": naming.mesh_node_prefix,
+        "STATUS_PORT": str(STATUS_PORT),
+        # A new token replaces the pods. The kubelet could update their file after the old token is revoked.
+        "TOKEN_GENERATION": str(settings.agent_keys[0]),
+    }
+    command = shell(SCRIPTS / "mesh_sync.sh", mesh_program("readiness.jq"))
+    program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, [SLICES_RULE], ["ready"], _NEW_PODS_FIRST)
+    return [create_sync_pods(naming.mesh_sync, program, cluster, files, acl, opts)]

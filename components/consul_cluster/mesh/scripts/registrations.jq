@@ -1,0 +1,34 @@
+# Print the pod's bodies for https://developer.hashicorp.com/consul/api-docs/catalog#register-entity. Envoy's is the last.
+# The input is what annotations.jq prints, and $id is the instance's ID. readiness.jq sets the status of the checks, by their Type.
+
+def mesh_port: env.MESH_PORT | tonumber;
+
+def readiness:
+    if env.PUBLIC_ADDRESS then {Type: "pod-group", Name: "A gateway is ready", Status: "passing"}
+    elif env.CHECK // "" | test("\\S") then {Type: "pod-check", Name: "Application", Status: "critical"}
+    else {Type: "pod-readiness", Name: "Kubernetes readiness", Status: "critical"} end;
+
+def checks: (readiness + {CheckID: .ID, Notes: "\(env.POD_NAMESPACE)/\(env.POD_NAME) \(env.POD_IP)"}),
+    (select((.Proxy.LocalServicePort // .Port) == 0)
+        | {CheckID: "\(.ID):closed", Name: "Takes calls", Status: "critical", Notes: "The pod only calls others: it has no port"});
+
+def upstream: {DestinationType: "service", DestinationName: .name, LocalBindAddress: .address, LocalBindPort: .port};
+
+def application: (.ports[0].number // 0) as $port
+    | {Tags: .tags, Meta: (.meta + {"pod-name": env.POD_NAME, "k8s-namespace": env.POD_NAMESPACE})} + ({Port: $port}, {
+        ID: "\($id)-sidecar-proxy", Service: "\(env.SERVICE)-sidecar-proxy", Kind: "connect-proxy", Port: mesh_port,
+        Proxy: {
+            DestinationServiceName: env.SERVICE, DestinationServiceID: $id, LocalServiceAddress: "127.0.0.1", LocalServicePort: $port,
+            Upstreams: (.upstreams | map(upstream))
+        }
+    });
+
+def gateway: {Kind: env.GATEWAY_KIND, Port: mesh_port, Meta: {"pod-name": env.POD_NAME}}
+    + if env.PUBLIC_ADDRESS then {TaggedAddresses: {wan: {Address: env.PUBLIC_ADDRESS, Port: mesh_port}}} else {} end
+    # For `kubectl port-forward`, which connects to the loopback.
+    + if env.GATEWAY_KIND == "api-gateway" then {Proxy: {Config: {envoy_gateway_bind_addresses: {loopback: {Address: "127.0.0.1"}}}}}
+      else {} end;
+
+{ID: $id, Service: env.SERVICE, Address: env.POD_IP, Weights: {Passing: 1, Warning: 1}}
+    + if env.GATEWAY_KIND then gateway else application end
+| {Node: env.NODE, SkipNodeUpdate: true, Service: ., Checks: [checks + {ServiceID: .ID}]}
