@@ -233,6 +233,9 @@ config:
       limits:
         cpu: '1'
         memory: 256Mi
+  envoyReconnectSeconds:
+    description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set 2 for every 100 pods in the mesh. A deleted pod serves 6 s longer than this, within half its grace period
+    default: 1
   intentions:
     description: Which services may call a service through the mesh. All other calls are denied
     default: {}

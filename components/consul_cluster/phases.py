@@ -207,9 +207,10 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, opts)
     create_chart_secret(cluster, authority, issued, opts)
     create_ui_ingress(cluster, authority, agents.servers, opts)
-    # No pod joins the mesh before its ports are closed, and the mesh sync runs.
+    # Pods join the mesh only after their ports are closed and the mesh sync runs.
     mesh = create_mesh(cluster, opts)
-    closed = steps.next(healthy, *mesh, *create_mesh_sync(cluster, agents.files, acl, steps.next(healthy, *mesh)))
+    sync = create_mesh_sync(cluster, base.services, agents.files, acl, steps.next(healthy, *mesh))
+    closed = steps.next(healthy, *mesh, *sync)
     envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
     create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)
     create_cluster_dns(cluster, base.services, steps.next(healthy))

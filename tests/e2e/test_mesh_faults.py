@@ -5,13 +5,11 @@ import re
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from ipaddress import IPv4Address
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from tests.support.applications import instances
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
@@ -27,7 +25,13 @@ from tests.support.mesh import (
     wait_for_answers,
     with_mesh,
 )
-from tests.support.mesh_changes import clients_restarted, each_killed_as_leader, mesh_ca_rotated, rotated
+from tests.support.mesh_changes import (
+    callers_server,
+    clients_restarted,
+    each_killed_as_leader,
+    mesh_ca_rotated,
+    rotated,
+)
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -73,13 +77,6 @@ def consul_of(stack: Stack) -> Consul:
 
 def wait_for_stores(consul: Consul) -> None:
     wait_for("two of each store", lambda: all(len(healthy_proxies(consul, store)) == 2 for store in STORES.values()))
-
-
-def callers_server(scene: Scene) -> str:
-    """Return the server that has a connection from the caller's Envoy."""
-    address = IPv4Address(Consul(scene.cluster.kubeconfig, "mesh").address("caller")).packed[::-1].hex().upper()
-    established = re.compile(f":{GRPC_TLS_PORT:X} {address}:.... 01")
-    return next(pod for pod in server_names(3) if established.search(scene.consul.run(pod, "cat", "/proc/net/tcp")))
 
 
 def frozen(scene: Scene, pod: str, seconds: int = 0) -> None:
@@ -141,7 +138,7 @@ FAULTS: dict[str, Callable[[Scene], object]] = {
     "upgrade of Consul": upgraded,
     "client killed": lambda scene: killed(scene, "consul-client-0"),
     "client frozen": lambda scene: frozen(scene, "consul-client-0"),
-    "caller's server frozen": lambda scene: frozen(scene, callers_server(scene), 30),
+    "caller's server frozen": lambda scene: frozen(scene, callers_server(scene.consul), 30),
     "pod of the mesh sync frozen": sync_frozen,
     "sidecars that register killed": registration_killed,
     "each client restarted": clients_restarted,

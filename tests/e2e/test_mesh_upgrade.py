@@ -1,9 +1,10 @@
 """Pods whose sidecars register at a client keep working beside those that register in the catalog."""
 
-from tests.support.applications import instances
+from tests.support.applications import application, instances
 from tests.support.consul import Consul
 from tests.support.mesh import (
     STORES,
+    call,
     no_call_fails,
     prepare,
     roll_out,
@@ -11,6 +12,7 @@ from tests.support.mesh import (
     running_stores,
     with_mesh,
 )
+from tests.support.pods import IDLE, running
 from tests.support.releases import FORMAT_4, extracted
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import PROJECT_DIR, Stack
@@ -36,7 +38,11 @@ def test_the_update_from_format_4_and_the_rollout_after_it_lose_no_call(cluster,
             with writes(stack, consul), consul.watched("server", 3) as missing:
                 stack.project = PROJECT_DIR
                 stack.up()
-            # The new gateway calls old pods. After the rollout, the old caller calls new ones.
+            # The new gateway and a new pod call old pods. After the rollout, the old caller calls new ones.
+            newer = application("newer", IDLE, mesh="store:5432")
+            newer["spec"]["serviceAccountName"] = "caller"
+            with running(mesh, newer):
+                assert call(mesh, "newer", "127.0.0.1:5432/health") == "ok\n"
             assert (kinds_of_nodes("http-store"), kinds_of_nodes("door_gateway")) == ({"client"}, {"mesh"})
             roll_out(mesh)
             assert kinds_of_nodes("http-store") == {"mesh"}

@@ -1,8 +1,11 @@
 """Changes of a cluster during which no call through an Envoy may fail."""
 
 import json
+import re
 from collections.abc import Callable
+from ipaddress import IPv4Address
 
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
 from tests.support.operations import consul_cluster, rotate
@@ -29,6 +32,13 @@ def each_killed_as_leader(scene: Scene) -> None:
         wait_for("restart", lambda name=server, count=before: consul.restarts("server")[name] > count)
         consul.kubectl("wait", "--for=condition=Ready", f"pod/{server}", "--timeout=90s")
         consul.wait_healthy()
+
+
+def callers_server(consul: Consul) -> str:
+    """Return the server that has a connection from the caller's Envoy."""
+    address = IPv4Address(Consul(consul.kubeconfig, "mesh").address("caller")).packed[::-1].hex().upper()
+    established = re.compile(f":{GRPC_TLS_PORT:X} {address}:.... 01")
+    return next(pod for pod in server_names(3) if established.search(consul.run(pod, "cat", "/proc/net/tcp")))
 
 
 def make_leader(consul: Consul, server: str) -> None:

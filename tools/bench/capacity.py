@@ -16,7 +16,7 @@ from tests.support.consul import Consul, wait_for
 from tests.support.mesh import prepare, with_mesh
 from tests.support.pods import running
 from tests.support.stack import PROJECT_DIR, Stack
-from tools.bench.disturbance import REAL, Seen, disturbed
+from tools.bench.disturbance import Seen, disturbed
 from tools.bench.figures import Figure
 from tools.bench.usage import next_usage
 from tools.devcluster.faults import pods_preferred, prefer_enforcers
@@ -27,7 +27,7 @@ _REAL_PODS, _PODS_AT_ONCE = 100, 10
 
 # A sidecar looks for copies of its instance for over two minutes, and reads its configuration every five.
 _SETTLE_SECONDS, _IDLE_SECONDS = 150, 300
-_USAGE_SECONDS, AWAY_SECONDS, _QUIET_SECONDS, _START_SECONDS = 15, 45, 35, 600
+_USAGE_SECONDS, _AWAY_SECONDS, _QUIET_SECONDS, _START_SECONDS = 15, 45, 35, 600
 
 
 def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Console) -> Iterator[Figure]:
@@ -55,16 +55,14 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
 
 
 @contextmanager
-def production(folder: Path, cluster: LocalKubernetes) -> Generator[tuple[Stack, Consul, Consul]]:
-    """Yield the stack prod, its cluster, and the namespace of the pods."""
+def production(folder: Path, cluster: LocalKubernetes, **settings: object) -> Generator[tuple[Stack, Consul, Consul]]:
+    """Yield the stack prod with further settings, its cluster, and the namespace of the pods."""
     cluster.add_provisioner()
     folder.mkdir()
     shutil.copy(PROJECT_DIR / "Pulumi.prod.yaml", folder)
     mesh, stack = prepare(cluster), Stack(folder, "prod", kubeconfig=cluster.kubeconfig)
     stack.read_settings()
-    # All simulated pods have one address.
-    limits = {"limits": {"http_max_conns_per_client": 10_000}}
-    stack.configure(with_mesh(stack.settings | {"clientConfig": limits}) | {"intentions": {"*": ["*"]}})
+    stack.configure(with_mesh(stack.settings | settings) | {"intentions": {"*": ["*"]}})
     with stack.updated(_NAMESPACE):
         consul = Consul(cluster.kubeconfig, _NAMESPACE, stack.outputs()["managementToken"])
         yield stack, consul, mesh
@@ -75,7 +73,7 @@ def _disturb(stack: Stack, consul: Consul, count: int, load: str, console: Conso
     for name, disturb in (("loss of a client", _lose_client), ("rolling update", roll)):
         what = f"{load}, {name}"
         console.print(what)
-        with disturbed(consul, count, REAL) as seen:
+        with disturbed(consul, count) as seen:
             disturb(stack, consul)
             consul.wait_healthy(clients=len(clients), seconds=300)
             _settle(seen, count)
@@ -143,4 +141,4 @@ def roll(stack: Stack, _consul: Consul) -> None:
 def _lose_client(_stack: Stack, consul: Consul) -> None:
     with consul.cordoned(consul.nodes()):
         consul.kubectl("delete", "pod", "consul-client-0", "--force", "--grace-period=0")
-        time.sleep(AWAY_SECONDS)
+        time.sleep(_AWAY_SECONDS)

@@ -16,11 +16,10 @@ from tests.support.load import Forward
 from tools.bench.usage import usage
 
 Instances = set[tuple[str, str]]
-"""The IDs of healthy instances, each with its node."""
+"""The IDs of healthy instances, each with its client."""
 
-REAL = 'Name == "Readiness probe of main"'
-SIMULATED = 'ServiceID matches "^simulated-.*-proxy$"'
-"""Filters for one check of each instance."""
+_CHECKS = 'CheckID == "serfHealth" or Name == "Readiness probe of main"'
+_PASSING = f"health/state/passing?filter={quote(_CHECKS)}"
 
 _LOOK_SECONDS, _USAGE_SECONDS = 0.5, 15
 
@@ -37,18 +36,17 @@ class Seen:
 
 
 @contextmanager
-def disturbed(consul: Consul, count: int, checks: str) -> Generator[Seen]:
+def disturbed(consul: Consul, count: int) -> Generator[Seen]:
     """Wait until so many instances are healthy, and watch them during the block."""
     seen, stop = Seen(), Event()
-    path = "health/state/any?filter=" + quote(f'CheckID == "serfHealth" or {checks}')
     with ExitStack() as stack:
         servers = deque(stack.enter_context(Forward(consul, server)) for server in consul.uids("server"))
         api = stack.enter_context(closing(ServersApi(servers, consul.token, seconds=5)))
-        wait_for(f"{count} instances", lambda: len(dict(_healthy(api.insist("GET", path)))) == count, 120)
-        expected = {*dict(_healthy(api.insist("GET", path)))}
+        wait_for(f"{count} instances", lambda: len(dict(_healthy(api.insist("GET", _PASSING)))) == count, 120)
+        expected = {*dict(_healthy(api.insist("GET", _PASSING)))}
         with ThreadPoolExecutor() as pool:
             watches = [
-                pool.submit(_watch_instances, api, path, expected, seen, stop),
+                pool.submit(_watch_instances, api, expected, seen, stop),
                 pool.submit(_watch_agents, consul, seen, stop),
             ]
             try:
@@ -60,16 +58,15 @@ def disturbed(consul: Consul, count: int, checks: str) -> Generator[Seen]:
 
 
 def _healthy(checks: Sequence[dict[str, Any]]) -> Instances:
-    dead = {check["Node"] for check in checks if not check["ServiceID"] and check["Status"] != "passing"}
-    passing = (check for check in checks if check["ServiceID"] and check["Status"] == "passing")
-    return {(check["ServiceID"], check["Node"]) for check in passing if check["Node"] not in dead}
+    alive = {check["Node"] for check in checks if not check["ServiceID"]}
+    return {(check["ServiceID"], check["Node"]) for check in checks if check["ServiceID"] and check["Node"] in alive}
 
 
-def _watch_instances(api: ServersApi, path: str, expected: set[str], seen: Seen, stop: Event) -> None:
+def _watch_instances(api: ServersApi, expected: set[str], seen: Seen, stop: Event) -> None:
     """Note each absence, which lasts from an answer without the instance to the next one with it."""
     missing: dict[str, float] = {}
     while not stop.wait(_LOOK_SECONDS):
-        if (checks := api.call("GET", path)) is not None:
+        if (checks := api.call("GET", _PASSING)) is not None:
             now, seen.last = time.monotonic(), _healthy(checks)
             seen.absence_seconds = max([seen.absence_seconds, *(now - since for since in missing.values())])
             missing = {name: missing.get(name, now) for name in expected - dict(seen.last).keys()}

@@ -1,5 +1,6 @@
 """Simulated pods in the mesh through faults, while real pods call each other and are replaced: docs/capacity.md."""
 
+import json
 import time
 from collections.abc import Callable, Generator, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -7,29 +8,38 @@ from contextlib import contextmanager
 from pathlib import Path
 from threading import Event
 from typing import NamedTuple
+from urllib.parse import quote
 
 from rich.console import Console
 
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from tests.support.consul import Consul, wait_for
 from tests.support.faults import Scene
-from tests.support.load import Load
-from tests.support.mesh import caller_and_stores, counted_calls, roll_out
-from tests.support.mesh_changes import make_leader
+from tests.support.mesh import STORES, caller_and_stores, counted_calls, roll_out
+from tests.support.mesh_changes import callers_server, make_leader
 from tests.support.pods import running
-from tools.bench.capacity import AWAY_SECONDS, production, roll, sizes
-from tools.bench.disturbance import SIMULATED, disturbed
+from tools.bench.capacity import production, roll, sizes
 from tools.bench.figures import Figure
+from tools.bench.simulated_pods import RECONNECT_SECONDS
 from tools.bench.simulation import Simulation, simulation
+from tools.bench.write_gaps import uptime, writing
 from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _PODS, _MORE_PODS, _MOST_ROUNDS = 1000, (2000, 4000, 8000), 3
 _SYNC = "consul-mesh-sync"
 
+# Longer than gossip needs to find an agent dead.
+_AWAY_SECONDS = 35
+
+_SETTINGS = {
+    "envoyReconnectSeconds": RECONNECT_SECONDS,
+    # All simulated pods have one address.
+    "clientConfig": {"limits": {"http_max_conns_per_client": 10_000}},
+}
+
 
 class _Result(NamedTuple):
-    absence_seconds: float
+    absent: int
     restarted: int
     failed_calls: int
     calls: int
@@ -42,16 +52,21 @@ class _Result(NamedTuple):
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> Iterator[Figure]:
     """Cause each fault without and with simulated pods. Then add pods until the loss of a server misses an aim."""
     with (
-        production(folder, cluster) as (stack, consul, mesh),
+        production(folder, cluster, **_SETTINGS) as (stack, consul, mesh),
         faults.pods_preferred(cluster),
         caller_and_stores(mesh),
         simulation(cluster, consul, mesh) as settle,
+        writing(consul, mesh, stack.outputs()["caCertificate"]) as longest_gap,
     ):
         faults.prefer_enforcers(cluster)
+        cluster.fleet.control_plane.cgroup.prefer(1)
+        grace = {"spec": {"template": {"spec": {"terminationGracePeriodSeconds": 60}}}}
+        mesh.kubectl("patch", "deployment", *STORES.values(), "--patch", json.dumps(grace))
+        roll_out(mesh)
 
         def run(fault: str, count: int) -> _Result:
-            make_leader(consul, _fullest_server(consul))
-            result = _run(_FAULTS[fault], Scene.now(cluster, stack, consul), mesh, settle, count)
+            make_leader(consul, callers_server(consul))
+            result = _run(_FAULTS[fault], Scene.now(cluster, stack, consul), mesh, settle, longest_gap, count)
             console.print(f"{count} in the mesh, {fault}: {result}", soft_wrap=True)
             return result
 
@@ -82,7 +97,7 @@ def _figures(what: str, results: list[_Result], unloaded: list[_Result]) -> list
     worst = _Result(*map(max, zip(*results, strict=True)))
     gaps, others = ([each.gap_seconds for each in runs] for runs in (results, unloaded))
     return [
-        Figure(f"{what}: longest absence", aim="≤ 0 s", samples=[worst.absence_seconds]),
+        Figure(f"{what}: instances that were absent", aim="≤ 0", unit="", samples=[worst.absent]),
         Figure(f"{what}: restarted agents", aim="≤ 0", unit="", samples=[worst.restarted]),
         Figure(f"{what}: failed calls", aim="≤ 0", unit="", samples=[worst.failed_calls]),
         Figure(f"{what}: new streams", unit="", samples=[worst.streams]),
@@ -92,24 +107,42 @@ def _figures(what: str, results: list[_Result], unloaded: list[_Result]) -> list
     ]
 
 
-def _run(fault: Callable[[Scene], None], scene: Scene, mesh: Consul, settle: Simulation, count: int) -> _Result:
+def _run(
+    fault: Callable[[Scene], None],
+    scene: Scene,
+    mesh: Consul,
+    settle: Simulation,
+    longest_gap: Callable[[float], float],
+    count: int,
+) -> _Result:
     consul = scene.consul
     settle(count)
-    with (
-        disturbed(consul, count, SIMULATED) as seen,
-        counted_calls(mesh) as answers,
-        Load(consul, scene.stack.outputs()["caCertificate"]) as load,
-    ):
+    wait_for("healthy instances", lambda: len(_healthy(consul)) == count)
+    healthy, starts = _healthy(consul), _restarts(consul)
+    with counted_calls(mesh) as answers:
         with _rollouts(mesh):
+            began = uptime()
             fault(scene)
         consul.wait_healthy(seconds=300)
         consul.kubectl("rollout", "status", f"deployment/{_SYNC}")
         streams = settle(count)
     failed = sum(calls for answer, calls in answers.items() if not answer.endswith(" 200"))
     return _Result(
-        *(seen.absence_seconds, len(seen.restarted), failed, answers.total()),
-        *(streams.opened, streams.incomplete, streams.longest_seconds, load.longest_gap()),
+        *(len(healthy - _healthy(consul)), len(_restarts(consul) - starts), failed, answers.total()),
+        *(streams.opened, streams.incomplete, streams.longest_seconds, longest_gap(began)),
     )
+
+
+def _healthy(consul: Consul) -> set[tuple[str, int]]:
+    """Return the healthy simulated proxies, each with an index that any absence would change."""
+    own = quote('ServiceID matches "^simulated-.*-proxy$"')
+    return {(each["ServiceID"], each["ModifyIndex"]) for each in consul.api(f"health/state/passing?filter={own}")}
+
+
+def _restarts(consul: Consul) -> set[tuple[str, int]]:
+    """Return the pods whose container has started again, with the count. Events also cover pods that are gone."""
+    events = consul.objects("events", "--field-selector=reason=Started")
+    return {(each["involvedObject"]["uid"], each["count"]) for each in events if each.get("count", 1) > 1}
 
 
 @contextmanager
@@ -131,19 +164,13 @@ def _rollouts(mesh: Consul) -> Generator[None]:
         rollouts.result()
 
 
-def _fullest_server(consul: Consul) -> str:
-    """Return the server with the most Envoys."""
-    port = f":{GRPC_TLS_PORT:X} "
-    return max(consul.uids("server"), key=lambda pod: consul.run(pod, "cat", "/proc/net/tcp").count(port))
-
-
 def _lose(scene: Scene, pod: str) -> None:
     """End a pod without a word to anybody. A quota keeps its successor away."""
     consul, spec = scene.consul, {"hard": {"pods": "0"}}
     with running(consul, {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "lost"}, "spec": spec}):
         faults.freeze(scene.cluster, consul.namespace, pod)
         consul.kubectl("delete", "pod", pod, "--force", "--grace-period=0")
-        time.sleep(AWAY_SECONDS)
+        time.sleep(_AWAY_SECONDS)
     # The controllers would wait for their next retry.
     consul.kubectl("annotate", "statefulsets,replicasets", "--all", "--overwrite", f"woken={time.time()}")
 

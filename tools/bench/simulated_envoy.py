@@ -74,24 +74,18 @@ async def follow(proxy: Proxy, servers: str, ca: str) -> AsyncIterator[int]:
                     yield len(names)
 
 
-async def notice_lost_servers() -> None:
-    """Give all sockets of this process the keep-alive of envoy.yaml, again and again. gRPC has no option for it."""
+def notice_lost_servers() -> None:
+    """Give the open sockets of this process the keep-alive of envoy.yaml. gRPC has no option for it."""
     options = {socket.TCP_KEEPIDLE: 1, socket.TCP_KEEPINTVL: 1, socket.TCP_USER_TIMEOUT: 1000 * LOST_SECONDS}
-    while True:
-        for number in _open_files():
-            with suppress(OSError):
-                each = socket.socket(fileno=number)
-                try:
-                    for option, value in options.items():
-                        each.setsockopt(socket.IPPROTO_TCP, option, value)
-                    each.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
-                finally:
-                    each.detach()
-        await asyncio.sleep(LOST_SECONDS)
-
-
-def _open_files() -> list[int]:
-    return [int(file.name) for file in Path("/proc/self/fd").iterdir()]
+    for file in Path("/proc/self/fd").iterdir():
+        with suppress(OSError):
+            each = socket.socket(fileno=int(file.name))
+            try:
+                for option, value in options.items():
+                    each.setsockopt(socket.IPPROTO_TCP, option, value)
+                each.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
+            finally:
+                each.detach()
 
 
 def _field(number: int, value: bytes) -> bytes:

@@ -10,7 +10,8 @@ import random
 import ssl
 import sys
 import time
-from contextlib import closing, suppress
+from collections import defaultdict
+from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass, field
 from functools import cache
 from itertools import count
@@ -19,12 +20,16 @@ from typing import Any
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from tools.bench.simulated_envoy import LOST_SECONDS, Proxy, follow, notice_lost_servers
 
-# Those of join.sh and of envoy.yaml.
+RECONNECT_SECONDS = 20
+"""The setting envoyReconnectSeconds, as docs/capacity.md advises for 1,000 pods."""
+
+# Those of join.sh.
 _CALL_SECONDS, _LOOK_SECONDS = 15, 30
-_FIRST_RETRY_SECONDS, _LAST_RETRY_SECONDS = 0.5, 10
 
 _PODS_PER_NODE = 50
 _STARTS_AT_ONCE = 40
+
+_IDLE_CONNECTIONS = defaultdict[str, list[tuple[asyncio.StreamReader, asyncio.StreamWriter]]](list)
 
 
 @dataclass(frozen=True)
@@ -94,7 +99,7 @@ class _Pod:
     async def _follow(self) -> None:
         own = self.registrations[-1]
         proxy = Proxy(own["Node"], own["Service"]["ID"], self.token)
-        lost_at, pause = time.monotonic(), _FIRST_RETRY_SECONDS
+        lost_at = time.monotonic()
         while True:
             async for listeners in follow(proxy, self.config["servers"], self.config["ca.pem"]):
                 if not self.configured.is_set():
@@ -105,28 +110,32 @@ class _Pod:
                     report.longest_seconds = max(report.longest_seconds, time.monotonic() - lost_at)
             if self.configured.is_set():
                 self.configured.clear()
-                lost_at, pause = time.monotonic() - LOST_SECONDS, _FIRST_RETRY_SECONDS
-            await asyncio.sleep(self.chance.uniform(0, pause))
-            pause = min(2 * pause, _LAST_RETRY_SECONDS)
+                lost_at = time.monotonic() - LOST_SECONDS
+            await asyncio.sleep(self.chance.uniform(0, RECONNECT_SECONDS))
 
     async def _call(self, method: str, path: str, body: str = "") -> bytes:
-        """Return a client's answer, or raise OSError. A library would take most of the machine at this rate."""
+        """Return a client's answer, or raise OSError. A library, or a handshake for each call, would be too costly."""
         client, trust = self.chance.choice(self.config["clients"].split()), _trust(self.config["ca.pem"])
+        head = f"{method} /v1/{path} HTTP/1.1\r\nHost: consul\r\nX-Consul-Token: {self.token}\r\n"
         async with asyncio.timeout(_CALL_SECONDS):
-            reader, writer = await asyncio.open_connection(client, HTTPS_PORT, ssl=trust, server_hostname="localhost")
-            with closing(writer):
-                head = f"{method} /v1/{path} HTTP/1.0\r\nX-Consul-Token: {self.token}\r\nContent-Length: {len(body)}"
-                writer.write(f"{head}\r\n\r\n{body}".encode())
-                status, _, answer = (await reader.read()).partition(b"\r\n\r\n")
-        if not status.startswith(b"HTTP/1.0 200"):
-            raise OSError(answer.decode())
+            if not (idle := _IDLE_CONNECTIONS[client]):
+                idle.append(await asyncio.open_connection(client, HTTPS_PORT, ssl=trust, server_hostname="localhost"))
+            reader, writer = idle.pop()
+            with ExitStack() as failure:
+                failure.callback(writer.transport.abort)
+                writer.write(f"{head}Content-Length: {len(body)}\r\n\r\n{body}".encode())
+                # These answers are short, and arrive in one piece.
+                status, _, answer = (await reader.read(2**16)).partition(b"\r\n\r\n")
+                if not status.startswith(b"HTTP/1.1 200"):
+                    raise OSError(answer.decode())
+                failure.pop_all()
+        idle.append((reader, writer))
         return answer
 
 
 async def _main() -> None:
     setup, pods, reports = Setup(**json.loads(sys.stdin.readline())), list[_Pod](), [Streams()]
     async with asyncio.TaskGroup() as tasks:
-        tasks.create_task(notice_lost_servers())
         while line := await asyncio.to_thread(sys.stdin.readline):
             for number in range(len(pods), int(line)):
                 pods.append(_Pod(setup, number, reports))
@@ -134,6 +143,7 @@ async def _main() -> None:
                 await pods[max(0, number + 1 - _STARTS_AT_ONCE)].configured.wait()
             for pod in pods:
                 await pod.configured.wait()
+            notice_lost_servers()
             print(json.dumps(asdict(reports[-1])), flush=True)
             reports.append(Streams())
         sys.exit()

@@ -18,6 +18,7 @@ from tests.support.registrations import registrations
 from tests.support.stack import PROJECT_DIR
 from tools.bench.simulated_pods import Setup, Streams, identity
 from tools.devcluster.faults import container_processes
+from tools.devcluster.fleet import cluster_cgroup
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _SERVICES, _UPSTREAMS, _SLICE_ENDPOINTS = 200, 3, 100
@@ -35,9 +36,10 @@ def simulation(cluster: LocalKubernetes, consul: Consul, mesh: Consul) -> Genera
     setup = Setup(config, consul.token, [_registrations(number, naming, mesh) for number in range(_SERVICES)])
     with running(mesh, account("host"), application("host", IDLE, mesh="true")):
         network = f"--net=/proc/{container_processes(cluster, mesh.namespace, 'host', 'main')[0]}/ns/net"
-        # One thread stands for all pods. With the usual priority, it would get a tenth of a busy core.
-        favored = ["chrt", "--rr", "1", "prlimit", "--nofile=16384"]
-        command = [*favored, "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
+        # The simulation gets as much of a busy machine as one more node.
+        node = cluster_cgroup(cluster.fleet.state) / "simulation"
+        node.create()
+        command = ["prlimit", "--nofile=16384", "nsenter", network, sys.executable, "-m", "tools.bench.simulated_pods"]
         pipe = subprocess.PIPE
         with subprocess.Popen(command, cwd=PROJECT_DIR, env={}, text=True, stdin=pipe, stdout=pipe) as process:
 
@@ -52,6 +54,7 @@ def simulation(cluster: LocalKubernetes, consul: Consul, mesh: Consul) -> Genera
                 return Streams(**json.loads(line))
 
             try:
+                node.take(process.pid)
                 print(json.dumps(asdict(setup)), file=process.stdin, flush=True)
                 yield settle
             finally:

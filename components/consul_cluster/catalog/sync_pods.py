@@ -34,7 +34,7 @@ class SyncProgram:
 
     role: str
     command: Sequence[str]
-    environment: Mapping[str, str]
+    environment: Mapping[str, pulumi.Input[str]]
     timeout_seconds: int
     rules: Sequence[Any]
     ready_files: Sequence[str]

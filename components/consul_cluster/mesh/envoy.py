@@ -4,6 +4,7 @@ import json
 import math
 from collections.abc import Mapping
 from pathlib import Path
+from string import Template
 from typing import Any
 
 import yaml
@@ -27,7 +28,11 @@ from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
-from consul_cluster.settings.mesh_settings import DEFAULT_ENVOY_IMAGE, DEFAULT_ENVOY_RESOURCES
+from consul_cluster.settings.mesh_settings import (
+    DEFAULT_ENVOY_IMAGE,
+    DEFAULT_ENVOY_RESOURCES,
+    DEFAULT_RECONNECT_SECONDS,
+)
 
 STATUS_PORT_NAME = "envoy-status"
 
@@ -42,8 +47,11 @@ _WAIT_FOR_BOOTSTRAP = f"for _ in $(seq 20); do [ -s {_BOOTSTRAP} ] && exit; slee
 # The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
-# How long an application goes on after its pod is deleted: the mesh sync and the callers' Envoys must learn of it.
-_DRAIN_SECONDS = 7
+# How long callers need to learn that a pod stops, if their server is lost, besides their pause before they reconnect.
+_NOTICE_SECONDS = 6
+
+# Envoy's pauses between attempts double up to this time.
+_LONGEST_PAUSE_SECONDS = 10
 
 # How long Envoy holds back the first answer of a server, which may be incomplete: README.md beside this file.
 _HOLD_SECONDS = 1
@@ -67,6 +75,7 @@ def mesh_sidecar(
     envoy_resources: Resources = DEFAULT_ENVOY_RESOURCES,
     registration_resources: Resources = DEFAULT_REGISTRATION_RESOURCES,
     proxy_config: Mapping[str, Any] | None = None,
+    envoy_reconnect_seconds: int = DEFAULT_RECONNECT_SECONDS,
 ) -> Sidecar:
     """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
 
@@ -77,7 +86,7 @@ def mesh_sidecar(
         namespace=namespace, image=image, name=name, openshift=openshift, registration_resources=registration_resources
     )
     (register,) = plain.init_containers
-    bootstrap = envoy_bootstrap(tracing_in(proxy_config or {}))
+    bootstrap = envoy_bootstrap(tracing_in(proxy_config or {}), reconnect_seconds=envoy_reconnect_seconds)
     # Consul's MaxInboundConnections raises only the limit of connections, not that of the requests on them.
     runtime = bootstrap["layered_runtime"]["layers"][0]["static_layer"]
     runtime["circuit_breakers.local_app.default.max_requests"] = most_requests(envoy_resources)
@@ -85,7 +94,8 @@ def mesh_sidecar(
         _registration_container(register, Naming(name, namespace), bootstrap),
         _envoy(register, envoy_image, envoy_resources),
     ]
-    return Sidecar(containers, plain.volumes, sleep_before_stop(_DRAIN_SECONDS), dict(MESH_LABELS))
+    drain = sleep_before_stop(envoy_reconnect_seconds + _NOTICE_SECONDS)
+    return Sidecar(containers, plain.volumes, drain, dict(MESH_LABELS))
 
 
 def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = None) -> Sidecar:
@@ -100,6 +110,7 @@ def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = N
         envoy_resources=envoy_resources or settings.envoy_resources,
         registration_resources=settings.registration_resources,
         proxy_config=settings.proxy_config,
+        envoy_reconnect_seconds=settings.envoy_reconnect_seconds,
     )
 
 
@@ -110,9 +121,15 @@ def most_requests(resources: Resources) -> int:
     return max(_LEAST_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
 
 
-def envoy_bootstrap(tracing: Tracing, hold_seconds: int = _HOLD_SECONDS) -> dict[str, Any]:
+def envoy_bootstrap(
+    tracing: Tracing, hold_seconds: int = _HOLD_SECONDS, reconnect_seconds: int = DEFAULT_RECONNECT_SECONDS
+) -> dict[str, Any]:
     """Return the template of the bootstrap of an application's Envoy."""
-    text = (SCRIPTS / _BOOTSTRAP).read_text().replace("@HOLD_MS@", str(1000 * hold_seconds))
+    text = Template((SCRIPTS / _BOOTSTRAP).read_text()).substitute(
+        hold_ms=1000 * hold_seconds,
+        first_pause=f"{reconnect_seconds}s",
+        longest_pause=f"{max(reconnect_seconds, _LONGEST_PAUSE_SECONDS)}s",
+    )
     return with_tracing(yaml.safe_load(text), tracing)
 
 

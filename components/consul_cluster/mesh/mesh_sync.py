@@ -16,6 +16,7 @@ from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.mesh.envoy import SCRIPTS, mesh_program
+from consul_cluster.network.services import Services
 
 _WATCH_SECONDS = 10
 
@@ -40,7 +41,7 @@ def create_pods_service(
 
 
 def create_mesh_sync(
-    cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
+    cluster: Cluster, services: Services, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
 ) -> list[Deployment]:
     """Create the Deployment, if there is a mesh. The update waits until the catalog is up to date."""
     naming, settings = cluster.naming, cluster.settings
@@ -50,6 +51,7 @@ def create_mesh_sync(
         "NAMESPACES": " ".join(dict.fromkeys([*settings.mesh_namespaces, naming.namespace])),
         "SERVICE": pods_service(naming),
         "NODE_PREFIX": naming.mesh_node_prefix,
+        "SERVERS": services.ui.spec.cluster_ip.apply(str),
         "STATUS_PORT": str(STATUS_PORT),
         # A new token replaces the pods. The kubelet could update their file after the old token is revoked.
         "TOKEN_GENERATION": str(settings.agent_keys[0]),

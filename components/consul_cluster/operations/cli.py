@@ -27,6 +27,7 @@ from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.rotation.tokens import rotate_tokens
 from consul_cluster.operations.server import Server, server_of
 from consul_cluster.operations.snapshots.changes import changed_keys, missing_services, other_changes
+from consul_cluster.operations.snapshots.envoy_streams import renew_streams
 from consul_cluster.operations.snapshots.fetch import fetch as fetch_snapshot
 from consul_cluster.operations.snapshots.peer_connections import connect_again
 from consul_cluster.operations.snapshots.restore import restore as restore_snapshot
@@ -176,8 +177,8 @@ def restore(
     """Replace all data of the Consul cluster with FILE, or restore only the keys that begin with PREFIX.
 
     The command first restores FILE in a temporary server, and shows which keys, services and tokens would change. Then
-    it saves the current data in the directory of FILE, as STACK-before-TIME.snap. If the cluster has peers, a
-    restore of all data ends with a restart of the leader.
+    it saves the current data in the directory of FILE, as STACK-before-TIME.snap. After a restore of all data, it
+    restarts the servers one at a time if the cluster has a mesh, and the leader if it has peers.
     """
     # `consul kv export` would return the keys with another prefix.
     if prefix is not None and not fits_url(prefix):
@@ -209,6 +210,7 @@ def restore(
             restore_snapshot(server, cluster, file, registrations, backup)
         print(f"Restored {replaced} from {file} in stack {stack}. The previous data is in {backup}", flush=True)
         if not prefix:
+            renew_streams(server, cluster)
             connect_again(server, cluster)
 
 

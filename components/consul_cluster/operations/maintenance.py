@@ -17,16 +17,18 @@ from consul_cluster.settings.kubernetes_syntax import LABEL
 def maint(
     stack: Stack,
     pod: Annotated[str, typer.Argument(help="A pod in the mesh.", metavar="NAMESPACE/POD", show_default=False)],
-    enable: Annotated[bool, typer.Option("--enable/--disable", help="Begin or end it.", show_default=False)],
+    enable: Annotated[
+        bool, typer.Option("--enable/--disable", help="Enable or disable maintenance mode.", show_default=False)
+    ],
     reason: Annotated[str, typer.Option(help="What the catalog and explain show.")] = "no reason given",
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
     """Begin or end the maintenance of a pod in the mesh. In maintenance, the pod gets no calls."""
-    place = re.fullmatch(f"({LABEL})/(?:pods?/)?([a-z0-9][-.a-z0-9]*)", pod.strip())
+    place = re.fullmatch(f"({LABEL})/(?:pods?/)?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip())
     if not place:
         raise typer.BadParameter(f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0")
-    name = "/".join(place.groups())
+    name = f"{place[1]}/{place['name']}"
     with errors_presented():
         server = server_of(stack, cluster_of(stack, component, namespace))
         own = quote(f"Type matches `^pod-` and Notes matches `^{re.escape(name)} `")

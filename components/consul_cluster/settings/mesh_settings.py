@@ -2,6 +2,8 @@
 
 from typing import Annotated, Literal
 
+from pydantic import Field
+
 from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rolling
 from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
@@ -13,6 +15,8 @@ DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.3"
 DEFAULT_ENVOY_RESOURCES = Resources(
     requests=ResourceAmounts(cpu="50m", memory="48Mi"), limits=ResourceAmounts(cpu="1", memory="256Mi")
 )
+
+DEFAULT_RECONNECT_SECONDS = 1
 
 _NEW_PODS = Change("in place, for pods that are created afterwards")
 
@@ -30,7 +34,7 @@ class MeshSettings(Topic):
             "and registerPods or serviceLogins",
             change=rolling(
                 "in place, for pods that are created afterwards; a rolling update for the first entry, and when the "
-                "last is removed; removing an entry takes its pods out of the catalog and opens their ports, and with "
+                "last is removed; removing an entry ends the calls to its pods and opens their ports, and with "
                 "`registerPods` Kubernetes refuses new pods with the annotation"
             ),
         ),
@@ -63,3 +67,13 @@ class MeshSettings(Topic):
             change=_NEW_PODS,
         ),
     ] = DEFAULT_ENVOY_RESOURCES
+    envoy_reconnect_seconds: Annotated[
+        int,
+        Field(ge=1, le=120),
+        Setting(
+            purpose="The time over which the Envoys of a lost or restarted server connect to the other servers. Set 2 "
+            "for every 100 pods in the mesh. A deleted pod serves 6 s longer than this, within half its grace period",
+            allowed="a whole number from 1 to 120",
+            change=_NEW_PODS,
+        ),
+    ] = DEFAULT_RECONNECT_SECONDS

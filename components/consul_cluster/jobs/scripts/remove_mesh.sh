@@ -1,4 +1,4 @@
-# Remove the nodes that the mesh sync has created, with their instances. It has no token any more.
+# Remove the nodes that the mesh sync has created, with their instances. It cannot do so itself, because its token is revoked.
 #   MANAGEMENT_DIR, ENTRIES_TIMEOUT  as for apply_entries.sh
 set -u
 . library.sh

@@ -1,6 +1,6 @@
 # Envoy's bootstrap, https://www.envoyproxy.io/docs/envoy/v1.39.0/api-v3/config/bootstrap/v3/bootstrap.proto. envoy_files.jq
 # replaces each @NAME@ with that variable, and adds a cluster for each check of the application.
-# Reasons: mesh/README.md.
+# envoy.py replaces the names after a dollar sign. Reasons: mesh/README.md.
 node: { id: "@PROXY_ID@", cluster: "@SERVICE@", metadata: { namespace: default, partition: default, node_name: "@NODE@" } }
 admin: { address: { pipe: { path: admin.sock } } }
 dynamic_resources:
@@ -9,7 +9,7 @@ dynamic_resources:
   ads_config:
     api_type: DELTA_GRPC
     grpc_services:
-      - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: 0.5s, max_interval: 10s } } }
+      - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: $first_pause, max_interval: $longest_pause } } }
 # With Envoy's default of 100, it would refuse every HTTP listener: Consul's regular expressions for intentions are larger.
 layered_runtime: { layers: [{ name: base, static_layer: { re2.max_program_size.error_level: 1048576 } }] }
 # Without a limit, Envoy logs a warning. Its memory is the real limit.
@@ -102,7 +102,7 @@ static_resources:
                   inline_string: >-
                     function envoy_on_response(stream)
                     local request = {[":method"] = "POST", [":path"] = "/ready", [":authority"] = "envoy", ["content-length"] = "1"}
-                    stream:httpCall("admin", request, nil, @HOLD_MS@)
+                    stream:httpCall("admin", request, nil, $hold_ms)
                     end
             - name: codec
               typed_config: { "@type": type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec }

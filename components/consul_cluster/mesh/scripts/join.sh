@@ -12,7 +12,7 @@ annotations=$1 definition=$2 envoy_files=$3 bootstrap=$4
 longest_pause=30
 
 # The pause doubles with each step, whether the step succeeds or fails, so a slow Consul gets no additional calls.
-step=0 stopped=''
+step=0
 
 read_config() {
     [ "${CONFIG_DIR-}" ] || { fetch_config; return; }
@@ -39,9 +39,12 @@ is_listed() {
     while read -r id; do grep -q "\"$id\"" answer || return; done <ids
 }
 
+# Send the registrations that the file `answer` lacks.
 register() {
     local line
-    for line in $(seq "$(wc -l <registrations)"); do
+    mv answer listed
+    for line in $(seq "$(wc -l <ids)"); do
+        ! grep -q "\"$(sed -n "${line}p" ids)\"" listed || continue
         sed -n "${line}p" registrations >sent
         call_client PUT catalog/register --data @sent && continue
         ! grep -q node:write answer || echo "the mesh sync has not created the node $NODE yet" >answer
@@ -55,10 +58,10 @@ ensure_registered() {
     choose_client
     [ -s header ] || get_token || return
     [ -s ids ] || define || return
-    is_listed stale || { [ "$code" != 000 ] && is_listed consistent; } || { [ "$code" = 200 ] && register; }
+    is_listed stale || { among "$code" '200 403' && is_listed consistent; } || { [ "$code" = 200 ] && register; }
 }
 
-# `publish FILE`: write one of Envoy's files at once. Envoy notices a file that is moved.
+# `publish FILE`: write one of Envoy's files atomically. Envoy notices a file that is moved.
 publish() {
     jq --null-input --arg file "$1" --arg proxy "$(tail -n 1 ids)" --argjson template "$bootstrap" --rawfile header header \
         "$envoy_files" config pod.json >next && mv next "$1.yaml"
@@ -97,7 +100,7 @@ deregister() {
     say "$instance is deregistered"
 }
 
-# If this fails, the mesh sync deletes the instance, and the CronJob the token.
+# If this fails, the mesh sync deletes the instance, and the logout CronJob deletes the token.
 leave() {
     for _ in 1 2 3; do
         choose_client
@@ -110,18 +113,17 @@ leave() {
 main() {
     umask 077
     # Kubernetes sends TERM when the application and Envoy have ended.
-    trap 'stopped=yes' TERM
+    trap '[ ! -s header ] || leave; exit 0' TERM
     # After a restart, the pod may have another address.
     : >ids
     grep -qsF "\"$POD_IP\"" envoy.yaml || rm -f envoy.yaml
     touch header config
-    until [ "$stopped" ]; do
+    while :; do
         if config_is_due "$config_seconds" || [ ! -s config ]; then read_config; fi
         [ ! -s config ] || take_step
-        [ "$stopped" ] || back_off "$step" "$longest_pause"
+        back_off "$step" "$longest_pause"
         step=$((step + 1))
     done
-    [ ! -s header ] || leave
 }
 
 main

@@ -1,7 +1,8 @@
 # Give the instances of the mesh the readiness of their pods, and delete those of dead pods: mesh/README.md, The mesh sync.
 #   $1  readiness.jq
 #   NAMESPACES, SERVICE  where Envoys run, and the Service that selects them in each of these namespaces
-#   NODE_PREFIX  what the name of a Kubernetes node follows in the catalog
+#   NODE_PREFIX  the prefix of the nodes' names in the catalog
+#   SERVERS  the IP address of the servers' Service, so that health does not depend on DNS
 #   STATUS_PORT  where Envoy reports the result of consul-cluster/check
 #   ACCOUNT_DIR  the pod's access to Kubernetes
 #   TIMEOUT  the seconds of a watch
@@ -13,7 +14,7 @@ READINESS=$1
 SLICES="/apis/discovery.k8s.io/v1/endpointslices?labelSelector=kubernetes.io/service-name=$SERVICE&pretty=false"
 OWN=node-meta=mesh-sync:true
 
-# Ask `work` for a round. More lines than it reads would fill the pipe.
+# Request a round. At most one request waits, so that the pipe cannot fill.
 wake() { [ -e woken ] || { true >woken; echo; }; }
 
 # The round at the start of each watch finds what has changed in the catalog, for example by a restore.
@@ -38,14 +39,17 @@ ask_envoys() {
 
 # `round SECONDS`: the catalog is read first. So if the other pod has written something newer, the check-and-set fails.
 round() {
-    local line
+    local line seconds="$1"
+    set -- --max-time "$seconds" --connect-timeout $((seconds / 2)) --connect-to "::$(bracketed "$SERVERS"):"
+    rm -f nodes checks
     request "$CONSUL_HTTP_ADDR/v1/catalog/nodes?$OWN" --output nodes "$CONSUL_HTTP_ADDR/v1/health/state/any?$OWN" --output checks \
-        --fail-early --connect-timeout 2 --max-time "$1" && call_kubernetes "$SLICES" --max-time "$1" >slices &&
+        --fail-early "$@" || { grep -hs '^[a-zA-Z]' nodes checks; return 1; }
+    call_kubernetes "$SLICES" --max-time "$seconds" >slices &&
         jq --null-input --raw-output --compact-output --rawfile answers answers "$READINESS" nodes checks slices orphans >plan || return
     sed -n 1p plan >orphans
     sed -n '2s/ /\n/g; 2{/./p}' plan >urls.new && mv urls.new urls
     for line in $(seq 3 "$(wc -l <plan)"); do
-        send PUT txn "$(sed -n "${line}p" plan)" --connect-timeout 2 --max-time "$1" || return
+        send PUT txn "$(sed -n "${line}p" plan)" "$@" || return
     done
 }
 
@@ -55,7 +59,7 @@ work() {
     while read -r _; do
         failures=0
         until rm -f woken; said=$(round $((failures < 9 ? 3 + 3 * failures : 30)) 2>&1 </dev/null); do
-            case $said in *"index is stale"*) continue ;; esac
+            case $said in *"index is stale"*) back_off 0 1; continue ;; esac
             echo "A round has failed, trying again: $(one_line "$said" | cut -c -400)"
             rm -f ready
             back_off "$failures" 4

@@ -21,7 +21,8 @@ def is_unready: .pod and (.pod.ready or .pod.terminating | not);
 def needs_answer: .Type == "pod-check" and is_unready;
 
 # Kubernetes may report a stopping pod before its ready successor, if they are in different EndpointSlices.
-def awaits_successor($service): .Status == "passing" and .pod.serving and any($service[]; is_unready) and all($service[]; .pod.ready | not);
+def awaits_successor($service): .Status == "passing" and .pod.serving and any($service[]; is_unready)
+    and all($service[]; .pod.ready or is_unready and .Status == "passing" | not);
 
 # Why an instance gets no calls, or "". $service has the checks of all instances of its service.
 def problem($service; $pods; $codes):
@@ -31,7 +32,7 @@ def problem($service; $pods; $codes):
     elif .pod == null then "Kubernetes lists no such pod with the label of the mesh"
     elif .pod.terminating then if awaits_successor($service) then "" else "The pod is stopping" end
     elif .pod.ready then ""
-    elif needs_answer and ($codes[url][1] | . == "200") then ""
+    elif needs_answer and $codes[url][1] == "200" then ""
     elif needs_answer and $codes[url] == null and .Status == "passing" then ""
     else "The pod is not ready" end;
 
@@ -49,7 +50,7 @@ def delete_node: {Node: {Verb: "delete", Node: {Node: .}}};
 | ($namespaces - [$slices[].metadata.namespace]) as $unknown
 | ([$slices[] | pods] | by("\(.node)/\(.name)-\(.uid)")) as $pods
 | ($answers | split("\n") | map(split(" ") | select(. != [])) | by(.[0])) as $codes
-| ($all_checks | map(select((.Type | startswith("pod-")) and (namespace | IN($unknown[]) | not))
+| ($all_checks | map(select((.Type | startswith("pod-")) and (.Notes | contains("/")) and (namespace | IN($unknown[]) | not))
     | .pod = $pods["\(.Node)/\(namespace)/\(.ServiceID | rtrimstr("-sidecar-proxy"))"])) as $checks
 | ([$pods[].node] | unique) as $used
 | ([($checks[] | select(.pod == null) | delete_instance), (([$nodes[].Node] - $used - ([$all_checks[].Node] | unique))[] | delete_node)]

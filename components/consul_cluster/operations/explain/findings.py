@@ -175,6 +175,8 @@ def _check(facts: Facts) -> tuple[str, str]:
         if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
             return f"{instance} is a healthy instance of {facts.service} at {node}", ""
         remedy = f"If the probe is a command, or is redirected, set {PREFIX}check to a path that shows readiness"
+        if any(check.get("Type") == "pod-readiness" for check in entry["Checks"]):
+            remedy = _REPAIR_SYNC
         return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):

@@ -6,8 +6,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, SERVER, selector
-from consul_cluster.kubernetes.pod_state import READY, pod_state
+from consul_cluster.identity import AGENT, CLIENT, selector
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
@@ -61,31 +60,6 @@ def restore(
             raise OperationError("\n".join([*_deadlocks(server, cluster), incomplete])) from None
     if deadlocks := list(_deadlocks(server, cluster)):
         raise OperationError("\n".join([f"{file} is restored, but not on every server", *deadlocks]))
-    if cluster.settings.get("meshNamespaces"):
-        _restart_servers(server)
-
-
-def _restart_servers(server: Server) -> None:
-    """Restart the servers one at a time, so that Envoys get the restored data.
-
-    A server sends them only data with a higher index than the last (serverLocalNotifyRoutine in Consul's
-    agent/consul/watch/server_local.go), and keeps the certificates of the CA that the snapshot has replaced.
-    """
-    pods, timeout = server.naming.server_pods(_declared_servers(server)), f"--timeout={_TIMEOUT_SECONDS}s"
-    for number, pod in enumerate(pods, 1):
-        print(f"Restarting server {number} of {len(pods)} for the mesh: {pod}", flush=True)
-        _wait_for_servers(server, len(pods))
-        server.kubectl("delete", "pod", pod, timeout)
-    _wait_for_servers(server, len(pods))
-
-
-def _wait_for_servers(server: Server, count: int) -> None:
-    servers = selector(server.naming.labels(SERVER))
-    if not any([*map(pod_state, server.objects("pods", servers))] == [READY] * count for _ in poll(_TIMEOUT_SECONDS)):
-        raise OperationError(
-            f"The data is restored, but after {_TIMEOUT_SECONDS} s a server is not ready, and Envoys may have other "
-            "data. When consul-cluster status finds all servers healthy, delete their pods one at a time"
-        )
 
 
 def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:

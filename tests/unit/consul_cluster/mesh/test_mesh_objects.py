@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from consul_cluster import mesh_sidecar
 from consul_cluster.mesh.mesh_objects import mesh_policy
 from consul_cluster.naming import Naming
 from tests.support.graph import declare, development
@@ -22,6 +23,12 @@ def callers(**settings: Any) -> dict[int, list[str]]:
         for rule in spec["ingress"]
         for port in rule["ports"]
     }
+
+
+def test_a_pod_serves_until_its_callers_have_reconnected() -> None:
+    sidecar = mesh_sidecar(namespace="consul", image="consul", envoy_reconnect_seconds=20)
+    assert '{"base_interval":"20s","max_interval":"20s"}' in sidecar.init_containers[0]["command"][-1]
+    assert sidecar.lifecycle == {"pre_stop": {"sleep": {"seconds": 26}}}
 
 
 def test_only_envoys_ports_are_open() -> None:

@@ -58,6 +58,8 @@ def test_only_differences_are_written_and_new_pods_first():
 
 def test_the_last_pod_takes_calls_while_its_successor_starts():
     assert plan({"old": "passing", "new": "critical"}, {"old": STOPPING, "new": UNREADY}).statuses == []
+    other = plan({"old": "passing", "a": "passing"}, {"old": STOPPING, "a": UNREADY}, "check")
+    assert other.statuses == [("old", "critical")]
     assert plan({"old": "passing"}, {"old": STOPPING}).statuses == [("old", "critical")]
 
 

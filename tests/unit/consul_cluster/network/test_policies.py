@@ -219,7 +219,7 @@ def test_the_mesh_opens_only_its_own_connections() -> None:
     assert allowed(development(**registering, mesh_namespaces=("shop",))) - allowed(development(**registering)) == {
         "shop/mesh -> servers 8503",
         "mesh-sync -> servers 8501",
-        "mesh-sync -> anybody 443,6443,8443,16443",
+        "mesh-sync -> anybody 16443,443,6443,8443",
         "mesh-sync -> shop/mesh 20001",
         *(f"mesh-sync -> {dns} 53" for dns in DNS),
     }
