@@ -19,6 +19,9 @@ AGENT = "consul"
 ENVOY = "consul-envoy"
 """The name of Envoy's container in a pod of the mesh."""
 
+MESH_LABELS = {f"{PROJECT}/mesh": "true"}
+"""The labels by which NetworkPolicies, the mesh sync and Prometheus find the pods of the mesh."""
+
 SERVER = "server"
 CLIENT = "client"
 """Values of COMPONENT_LABEL: the two roles of an agent."""

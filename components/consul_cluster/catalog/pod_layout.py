@@ -1,13 +1,9 @@
-"""Names, labels and paths that the pods and `consul-cluster` share. Pure, so that the command starts quickly."""
+"""Names and paths that the pods and `consul-cluster` share. Pure, so that the command starts quickly."""
 
 import hashlib
 
-from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
-
-MESH_LABELS = {MESH: "true"}
-"""The labels by which NetworkPolicies, the mesh sync and Prometheus find the pods of the mesh."""
 
 RUN_DIR = "/consul/run"
 """The folder that the sidecar shares with Envoy."""

@@ -8,12 +8,13 @@ from pulumi_kubernetes.core.v1 import PodSpecArgsDict, VolumeArgsDict
 
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import MESH_LABELS, RUN_DIR
+from consul_cluster.catalog.pod_layout import RUN_DIR
 from consul_cluster.catalog.sidecar import sleep_before_stop
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
 from consul_cluster.consul.gateway_entries import secret_dir
+from consul_cluster.identity import MESH_LABELS
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget

@@ -7,10 +7,9 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
-from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import CLIENT
+from consul_cluster.identity import CLIENT, MESH_LABELS
 from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.mesh.envoy import STATUS_PORT_NAME

@@ -6,11 +6,11 @@ from pulumi_kubernetes.core.v1 import Service
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import MESH_LABELS, pods_service
+from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.catalog.sync_pods import SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import STATUS_PORT
-from consul_cluster.identity import MESH_SYNC
+from consul_cluster.identity import MESH_LABELS, MESH_SYNC
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra

@@ -15,7 +15,6 @@ from pulumi_kubernetes.networking.v1 import (
     NetworkPolicySpecArgsDict,
 )
 
-from consul_cluster.catalog.pod_layout import MESH_LABELS
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import (
     CLIENT_TLS_PORTS,
@@ -28,7 +27,7 @@ from consul_cluster.consul.agent_config import (
     SERVER_TLS_PORTS,
     STATUS_PORT,
 )
-from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, NAME_LABEL, SERVER
+from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, MESH_LABELS, NAME_LABEL, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
 from consul_cluster.settings.catalog_settings import host_and_port

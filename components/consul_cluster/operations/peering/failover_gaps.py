@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from consul_cluster.catalog.pod_layout import MESH_LABELS, container_name
+from consul_cluster.catalog.pod_layout import container_name
 from consul_cluster.consul.agent_config import MESH_PORT
-from consul_cluster.identity import selector
+from consul_cluster.identity import MESH_LABELS, selector
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, gateway_service
