@@ -23,7 +23,7 @@ def test_the_ui_of_development_in_a_browser(
     assert url.port == cluster.https_port
     with page(url.hostname, cluster.https_port, outputs["caCertificate"]) as ui:
         log_in(ui, outputs["managementToken"])
-        assert listed(ui, "nodes") == AGENTS
+        assert AGENTS < listed(ui, "nodes") <= AGENTS | {f"consul-mesh-{node}" for node in consul.nodes()}
         # For the documentation: SCREENSHOT=docs/ui.png.
         ui.screenshot(path=os.environ.get("SCREENSHOT", tmp_path / "ui.png"))
         assert "consul" in listed(ui, "services")
