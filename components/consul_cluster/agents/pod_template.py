@@ -42,7 +42,15 @@ from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.consul import agent_config
 from consul_cluster.identity import AGENT, SERVER
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, node_spread, pod_spec, requirements, variables
+from consul_cluster.kubernetes.pod import (
+    CONTAINER_SECURITY,
+    FILE_MODE,
+    field_variables,
+    node_spread,
+    pod_spec,
+    requirements,
+    variables,
+)
 from consul_cluster.network.services import pod_port
 from consul_cluster.settings import Resources, Settings
 
@@ -196,8 +204,7 @@ def _container(settings: Settings, role: Role) -> ContainerArgsDict:
             f"-config-file={agent_config.ADDRESS_DIR}/$(POD_NAME).json" if role.addresses else "-advertise=$(POD_IP)",
         ],
         "env": [
-            {"name": "POD_NAME", "value_from": {"field_ref": {"field_path": "metadata.name"}}},
-            {"name": "POD_IP", "value_from": {"field_ref": {"field_path": "status.podIP"}}},
+            *field_variables({"POD_NAME": "metadata.name", "POD_IP": "status.podIP"}),
             *variables(environment | settings.extra_environment),
         ],
         "ports": [

@@ -5,7 +5,6 @@ from pathlib import Path
 
 from pulumi_kubernetes.core.v1 import (
     ContainerArgsDict,
-    EnvVarArgsDict,
     LifecycleArgsDict,
     SecurityContextArgsDict,
     VolumeArgsDict,
@@ -17,7 +16,7 @@ from consul_cluster.catalog.cel import PREFIX
 from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, requirements, variables
+from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources
@@ -104,11 +103,6 @@ def registration_sidecar(
         {"name": f"{own}-identity", "projected": {"sources": identity}},
     ]
     return Sidecar([container], volumes, sleep_before_stop(DRAIN_SECONDS))
-
-
-def field_variables(paths: dict[str, str]) -> list[EnvVarArgsDict]:
-    """Return variables whose values are fields of the pod."""
-    return [{"name": key, "value_from": {"field_ref": {"field_path": path}}} for key, path in paths.items()]
 
 
 def sleep_before_stop(seconds: int) -> LifecycleArgsDict:

@@ -100,6 +100,11 @@ def _toleration(toleration: Toleration) -> TolerationArgsDict:
     return TolerationArgsDict(**toleration.model_dump(exclude_none=True))
 
 
+def field_variables(paths: dict[str, str]) -> list[EnvVarArgsDict]:
+    """Return variables whose values are fields of the pod."""
+    return [{"name": key, "value_from": {"field_ref": {"field_path": path}}} for key, path in paths.items()]
+
+
 def variables(values: Mapping[str, pulumi.Input[str]]) -> list[EnvVarArgsDict]:
     """Return a container's environment variables."""
     return [{"name": name, "value": value} for name, value in values.items()]

@@ -13,7 +13,6 @@ from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.sidecar import (
     Sidecar,
-    field_variables,
     jq_program,
     registration_sidecar,
     sleep_before_stop,
@@ -21,7 +20,7 @@ from consul_cluster.catalog.sidecar import (
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, ENVOY, MESH_LABELS
-from consul_cluster.kubernetes.pod import requirements, variables
+from consul_cluster.kubernetes.pod import field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity

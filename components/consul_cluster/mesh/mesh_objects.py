@@ -25,7 +25,9 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.C
     """Create each of `mesh_namespaces` with a NetworkPolicy and a Service, and a PodMonitor for the Operator."""
     naming, settings = cluster.naming, cluster.settings
     name = f"{naming.name}-mesh"
-    if settings.mesh_namespaces and settings.monitoring == "operator":
+    if not settings.mesh_namespaces:
+        return []
+    if settings.monitoring == "operator":
         spec = pod_monitor(settings)
         CustomResource(name, OPERATOR_API, "PodMonitor", metadata=cluster.metadata(name), spec=spec, opts=opts)
     # The names of two clusters may be equal, if their namespaces differ.
@@ -40,10 +42,8 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.C
         made.append(NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=opts))
         if namespace != naming.namespace:
             made.append(create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))
-    if settings.mesh_namespaces:
-        # Also without gateways, so that the mesh sync deletes the instances of the last one.
-        made.append(create_pods_service(f"{name}-pods", cluster.namespace, cluster, opts))
-    return made
+    # Also without gateways, so that the mesh sync deletes the instances of the last one.
+    return [*made, create_pods_service(f"{name}-pods", cluster.namespace, cluster, opts)]
 
 
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
