@@ -116,6 +116,6 @@ def sidecar_command() -> list[str]:
     return shell(SCRIPTS / "register.sh", *filters)
 
 
-def jq_program(*names: str) -> str:
-    """Return the files of SCRIPTS with these names as one program."""
-    return "".join(without_comments((SCRIPTS / name).read_text()) for name in names)
+def jq_program(*names: str, folder: Path = SCRIPTS) -> str:
+    """Return the files with these names as one program."""
+    return "".join(without_comments((folder / name).read_text()) for name in names)

@@ -53,6 +53,11 @@ call_client() {
     [ "$code" = 200 ]
 }
 
+# `remove_from_catalog NODE ID`
+remove_from_catalog() {
+    call_client PUT catalog/deregister --data "{\"Node\": \"$1\", \"ServiceID\": \"$2\"}" || grep -q "Unknown service" answer
+}
+
 # A ServiceAccount in serviceLogins has an auth method of its own. The others use that of their namespace.
 log_in() {
     local method

@@ -21,7 +21,7 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, ENVOY, MESH_LABELS
 from consul_cluster.kubernetes.pod import field_variables, requirements, variables
-from consul_cluster.kubernetes.scripts import shell, without_comments
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
@@ -141,14 +141,10 @@ def with_tracing(bootstrap: dict[str, Any], tracing: Tracing) -> dict[str, Any]:
     return bootstrap | clusters | ({"tracing": tracer} if tracer else {})
 
 
-def mesh_program(name: str) -> str:
-    """Return a program for jq in SCRIPTS."""
-    return without_comments((SCRIPTS / name).read_text())
-
-
 def join_command(bootstrap: dict[str, Any]) -> list[str]:
     """Return the command that registers a pod or a gateway, and writes Envoy's files."""
-    programs = (jq_program("text.jq", "annotations.jq"), *map(mesh_program, ("registrations.jq", "envoy_files.jq")))
+    own = (jq_program(name, folder=SCRIPTS) for name in ("registrations.jq", "envoy_files.jq"))
+    programs = (jq_program("text.jq", "annotations.jq"), *own)
     return shell(SCRIPTS / "join.sh", *programs, json.dumps(bootstrap, separators=(",", ":")))
 
 

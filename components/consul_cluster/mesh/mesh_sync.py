@@ -7,6 +7,7 @@ from pulumi_kubernetes.core.v1 import Service
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import pods_service
+from consul_cluster.catalog.sidecar import jq_program
 from consul_cluster.catalog.sync_pods import SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import STATUS_PORT
@@ -15,7 +16,7 @@ from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import SCRIPTS, mesh_program
+from consul_cluster.mesh.envoy import SCRIPTS
 from consul_cluster.network.services import Services
 
 _WATCH_SECONDS = 10
@@ -56,6 +57,6 @@ def create_mesh_sync(
         # A new token replaces the pods. The kubelet could update their file after the old token is revoked.
         "TOKEN_GENERATION": str(settings.agent_keys[0]),
     }
-    command = shell(SCRIPTS / "mesh_sync.sh", mesh_program("readiness.jq"))
+    command = shell(SCRIPTS / "mesh_sync.sh", jq_program("readiness.jq", folder=SCRIPTS))
     program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, [SLICES_RULE], ["ready"], _NEW_PODS_FIRST)
     return [create_sync_pods(naming.mesh_sync, program, cluster, files, acl, opts)]

@@ -148,8 +148,7 @@ remove_copies() {
     [ -z "$node" ] || [ "$(grep -o '"ServiceID"' answer | wc -l)" -gt 1 ] || return 0
     for copy in $(jq --raw-output --arg node "$node" 'select($node == "" or any(.Node == $node))[]
         | select(.Node != $node) | "\(.Node)/\(.Address)"' answer); do
-        call_client PUT catalog/deregister --data "{\"Node\": \"${copy%/*}\", \"ServiceID\": \"$instance\"}" ||
-            grep -q "Unknown service" answer || return
+        remove_from_catalog "${copy%/*}" "$instance" || return
         (client=${copy#*/}; call_client PUT "agent/service/deregister/$instance") || true
     done
 }

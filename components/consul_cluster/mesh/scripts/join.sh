@@ -93,10 +93,7 @@ take_step() {
 
 deregister() {
     local id
-    while read -r id; do
-        call_client PUT catalog/deregister --data "{\"Node\": \"$NODE\", \"ServiceID\": \"$id\"}" || grep -q "Unknown service" answer ||
-            return
-    done <ids
+    while read -r id; do remove_from_catalog "$NODE" "$id" || return; done <ids
     say "$instance is deregistered"
 }
 

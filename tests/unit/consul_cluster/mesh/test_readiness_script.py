@@ -6,7 +6,8 @@ from typing import NamedTuple
 
 import pytest
 
-from consul_cluster.mesh.envoy import mesh_program
+from consul_cluster.catalog.sidecar import jq_program
+from consul_cluster.mesh.envoy import SCRIPTS
 from tests.support.image import image_command
 
 READY, UNREADY = {"ready": True, "serving": True}, {"ready": False, "serving": False}
@@ -42,7 +43,7 @@ def plan(statuses, pods, kind="readiness", answers="", orphans=None, nodes=("mes
     ]
     slices = {"items": [{"metadata": {"namespace": namespace}, "endpoints": endpoints or None}]}
     inputs = "".join(map(json.dumps, ([{"Node": node} for node in nodes], checks, slices, orphans or {})))
-    command = [*image_command("jq"), "-nc", "--arg", "answers", answers, mesh_program("readiness.jq")]
+    command = [*image_command("jq"), "-nc", "--arg", "answers", answers, jq_program("readiness.jq", folder=SCRIPTS)]
     environment = {"NAMESPACES": "shop bank", "NODE_PREFIX": "mesh-", "STATUS_PORT": "20001"}
     printed = subprocess.check_output(command, input=inputs, env=environment, text=True)
     orphans, urls, *transactions = map(json.loads, printed.splitlines())
