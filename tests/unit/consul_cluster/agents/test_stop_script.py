@@ -1,7 +1,9 @@
 """The servers' preStop script, with a fake Consul that logs the changes, and a clock that takes no time."""
 
 import json
+import socket
 from collections.abc import Collection
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -43,7 +45,14 @@ def write_state(folder: Path, servers: list[str]) -> None:
 
 
 def run(
-    folder: Path, me: int, leads: bool, transfer: str = "", answers: str = "", limit: int = 20, elected: str = ":"
+    folder: Path,
+    me: int,
+    leads: bool,
+    transfer: str = "",
+    answers: str = "",
+    limit: int = 20,
+    elected: str = ":",
+    port: int = 0,
 ) -> tuple[list[str], int]:
     """Stop server `me`, which waits at most `limit` seconds. Each `curl` begins with the shell code `answers`."""
     agent = {"Stats": {"consul": {"leader": str(leads).lower(), "leader_addr": ""}}, "Meta": {"leader": "true"}}
@@ -58,9 +67,11 @@ def run(
     for name in ("calls", "ticks", "management"):
         (folder / name).touch()
     fake_clock(folder)
+    write_program(folder, "sleep", f"echo $1 >> {folder}/slept")
     token = str(folder / "management")
     pod = {
         "CONSUL_SERVERS_URL": "https://consul-ui.here.svc:8501",
+        "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{port}",
         "POD_NAME": f"consul-{me}",
         "MANAGEMENT_TOKEN_FILE": token,
     }
@@ -68,6 +79,17 @@ def run(
     assert code == 0, said
     calls = (folder / "calls").read_text().replace(f"{folder}/", "").splitlines()
     return calls, (folder / "ticks").read_text().count("\n") - 1
+
+
+@pytest.mark.parametrize(("envoys", "seconds"), [(19, 0), (45, 2), (650, 30)])
+def test_a_server_with_many_envoys_serves_on_within_its_time_limit(tmp_path, envoys, seconds):
+    write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter")])
+    with socket.create_server(("127.0.0.1", 0), backlog=envoys) as server, ExitStack() as streams:
+        for _ in range(envoys):
+            streams.enter_context(socket.create_connection(server.getsockname()))
+        _, waited = run(tmp_path, 1, False, limit=32, port=server.getsockname()[1])
+    assert (tmp_path / "slept").read_text().split()[0] == str(seconds)
+    assert seconds + waited == 32
 
 
 def test_a_follower_stops_at_once(tmp_path: Path) -> None:
