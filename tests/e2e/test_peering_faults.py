@@ -203,7 +203,8 @@ def test_the_command_mends_an_older_secret(pair: Pair) -> None:
         killed(pair.west)
     with ticking(pair):
         printed = restore(pair.west, "older")
-        assert "Restarting the leader" in printed
+        assert "Restarting server 1 of 1" in printed
+        assert "Restarting the leader" not in printed
         assert "warning: the peer east was not heard" in printed
         assert "The peer east is silent" in pair.west.status()
         wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))

@@ -210,8 +210,8 @@ def restore(
             restore_snapshot(server, cluster, file, registrations, backup)
         print(f"Restored {replaced} from {file} in stack {stack}. The previous data is in {backup}", flush=True)
         if not prefix:
-            renew_streams(server, cluster)
-            connect_again(server, cluster)
+            restarted = renew_streams(server, cluster)
+            connect_again(server, cluster, restarted=restarted)
 
 
 @app.command()

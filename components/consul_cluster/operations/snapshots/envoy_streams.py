@@ -14,10 +14,10 @@ from consul_cluster.polling import poll
 _READY_SECONDS = 180
 
 
-def renew_streams(server: Server, cluster: RecordedCluster) -> None:
-    """Restart the servers one at a time, if there is a mesh. Warn if that fails."""
+def renew_streams(server: Server, cluster: RecordedCluster) -> bool:
+    """Restart the servers one at a time, if there is a mesh. Return whether they restarted, and warn on failure."""
     if not cluster.settings.get("meshNamespaces"):
-        return
+        return False
     pods = server.naming.server_pods(int(cluster.record.get("serverReplicas", 1)))
     try:
         for number, pod in enumerate(pods, 1):
@@ -30,6 +30,8 @@ def renew_streams(server: Server, cluster: RecordedCluster) -> None:
             "warning: Envoys may still use the data from before the restore. When consul-cluster status finds all "
             f"servers healthy, delete their pods one at a time. {error}"
         )
+        return False
+    return True
 
 
 def _wait_for_servers(server: Server, count: int) -> None:

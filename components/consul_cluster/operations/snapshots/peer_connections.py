@@ -18,15 +18,18 @@ _HEALTHY_SECONDS = 30
 _RETURN_SECONDS = 40 + 64 + HEARTBEAT_SECONDS
 
 
-def connect_again(server: Server, cluster: RecordedCluster) -> None:
-    """Restart the leader if one of `peers` has a peering, and wait for a message from each. Warn if that fails."""
+def connect_again(server: Server, cluster: RecordedCluster, *, restarted: bool = False) -> None:
+    """Restart the leader if one of `peers` has a peering, and wait for a message from each. Warn if that fails.
+
+    `restarted` says that the leader has already restarted after the restore.
+    """
     names = {*cluster.peers}
     peerings = peerings_of(server) if names else None
     if peerings:
         names &= {each["Name"] for each in peerings.listed if each["State"] not in ENDED}
     if not names:
         return
-    if not peerings or not _restart_leader(server):
+    if not peerings or not (restarted or _restart_leader(server)):
         print(
             "warning: the leader was not restarted, so peers may stay silent, or keep instances that the restore has "
             "removed. When consul-cluster status finds all servers healthy, delete the leader's pod"
