@@ -11,6 +11,8 @@ serving_seconds() {
     local port envoys
     port=$(printf %04X "${CONSUL_OWN_GRPC_URL##*:}")
     envoys=$(cat /proc/net/tcp* | grep -c ":$port [0-9A-F:]* 01 ")
+    # A deadlocked server needs its short grace period to hand over leadership.
+    [ "$envoys" -lt 20 ] || listens "$CONSUL_HTTP_ADDR/v1/health/service/consul?stale" || envoys=0
     echo $((envoys < 600 ? envoys / 20 : 30))
 }
 

@@ -81,13 +81,16 @@ def run(
     return calls, (folder / "ticks").read_text().count("\n") - 1
 
 
-@pytest.mark.parametrize(("envoys", "seconds"), [(19, 0), (45, 2), (650, 30)])
-def test_a_server_with_many_envoys_serves_on_within_its_time_limit(tmp_path, envoys, seconds):
+@pytest.mark.parametrize(
+    ("envoys", "deadlocked", "seconds"), [(19, False, 0), (45, False, 2), (650, False, 30), (45, True, 0)]
+)
+def test_a_server_with_many_envoys_serves_on_within_its_time_limit(tmp_path, envoys, deadlocked, seconds):
+    answers = f'case "$*" in *health/service*) exit {28 if deadlocked else 0} ;; esac'
     write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter")])
     with socket.create_server(("127.0.0.1", 0), backlog=envoys) as server, ExitStack() as streams:
         for _ in range(envoys):
             streams.enter_context(socket.create_connection(server.getsockname()))
-        _, waited = run(tmp_path, 1, False, limit=32, port=server.getsockname()[1])
+        _, waited = run(tmp_path, 1, False, answers=answers, limit=32, port=server.getsockname()[1])
     assert (tmp_path / "slept").read_text().split()[0] == str(seconds)
     assert seconds + waited == 32
 
