@@ -234,7 +234,7 @@ config:
         cpu: '1'
         memory: 256Mi
   envoyReconnectSeconds:
-    description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set 2 for every 100 pods in the mesh. A deleted pod serves 6 s longer than this, within half its grace period
+    description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set it to 2 for every 100 pods in the mesh. A deleted pod keeps serving for this time plus 6 s, but for at most half of its grace period
     default: 1
   intentions:
     description: Which services may call a service through the mesh. All other calls are denied

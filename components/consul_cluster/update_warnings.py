@@ -39,8 +39,8 @@ def warnings(
         )
     if update.left_mesh:
         yield (
-            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there. "
-            "If there still are such pods, see docs/mesh.md, Leave the mesh"
+            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there, "
+            "and the mesh sends them no calls. If there still are such pods, see docs/mesh.md, Leave the mesh"
         )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

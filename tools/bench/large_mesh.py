@@ -165,7 +165,7 @@ def _rollouts(mesh: Consul) -> Generator[None]:
 
 
 def _lose(scene: Scene, pod: str) -> None:
-    """End a pod without a word to anybody. A quota keeps its successor away."""
+    """Freeze a pod and delete it by force. A quota blocks its replacement."""
     consul, spec = scene.consul, {"hard": {"pods": "0"}}
     with running(consul, {"apiVersion": "v1", "kind": "ResourceQuota", "metadata": {"name": "lost"}, "spec": spec}):
         faults.freeze(scene.cluster, consul.namespace, pod)

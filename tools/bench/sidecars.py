@@ -89,10 +89,10 @@ def _seconds_until_ready(mesh: Consul) -> float:
         return seconds(lambda: stack.enter_context(running(mesh, application("new", port="8080", mesh="store:5432"))))
 
 
-def web_server(name: str, number: int = 8080, **annotations: str) -> dict[str, Any]:
+def web_server(name: str, **annotations: str) -> dict[str, Any]:
     """Return a pod that answers every request at once. Envoy is the fastest web server at hand."""
     listener = {
-        "address": {"socket_address": {"address": "0.0.0.0", "port_value": number}},  # noqa: S104 - in its pod
+        "address": {"socket_address": {"address": "0.0.0.0", "port_value": 8080}},  # noqa: S104 - in its pod
         "filter_chains": [{"filters": [{"name": "answer", "typed_config": _ANSWER}]}],
     }
     config = json.dumps({"static_resources": {"listeners": [listener]}})

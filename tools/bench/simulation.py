@@ -25,7 +25,7 @@ _SERVICES, _UPSTREAMS, _SLICE_ENDPOINTS = 200, 3, 100
 _WAIT_SECONDS = 300
 
 Simulation = Callable[[int], Streams]
-"""Raises the number of pods if needed, and waits until each has a stream. Raises TimeoutError."""
+"""Adds pods up to a number, and waits until each has a stream. Raises TimeoutError."""
 
 
 @contextmanager

@@ -79,5 +79,5 @@ log_in() {
     return 1
 }
 
-# Succeed if the file `answer` says that a token older than 10 s is unknown: it was revoked, or a restore removed it.
+# Forget the token, and succeed, if it is older than 10 s and the file `answer` calls it unknown, as after a revocation or a restore.
 forget_unknown_token() { grep -q "ACL not found" answer && [ $(($(now) - logged_in_at)) -ge 10 ] && : >header; }

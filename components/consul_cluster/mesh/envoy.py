@@ -45,7 +45,7 @@ _WAIT_FOR_BOOTSTRAP = f"for _ in $(seq 20); do [ -s {_BOOTSTRAP} ] && exit; slee
 # The next container waits for these probes. A restart would not help a sidecar that waits for Consul.
 _UNTIL_IT_WORKS: ProbeArgsDict = {"period_seconds": 1, "timeout_seconds": 5, "failure_threshold": 86400}
 
-# How long callers need to learn that a pod stops, if their server is lost, besides their pause before they reconnect.
+# After the loss of their server, callers learn of a stopping pod within this time plus `envoyReconnectSeconds`.
 _NOTICE_SECONDS = 6
 
 # Envoy's pauses between attempts double up to this time.

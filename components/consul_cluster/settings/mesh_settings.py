@@ -71,8 +71,9 @@ class MeshSettings(Topic):
         int,
         Field(ge=1, le=120),
         Setting(
-            purpose="The time over which the Envoys of a lost or restarted server connect to the other servers. Set 2 "
-            "for every 100 pods in the mesh. A deleted pod serves 6 s longer than this, within half its grace period",
+            purpose="The time over which the Envoys of a lost or restarted server connect to the other servers. Set "
+            "it to 2 for every 100 pods in the mesh. A deleted pod keeps serving for this time plus 6 s, but for at "
+            "most half of its grace period",
             allowed="a whole number from 1 to 120",
             change=_NEW_PODS,
         ),

@@ -206,14 +206,14 @@ insist() {
 }
 
 main() {
-    local pid
+    local pid step=2
     umask 077
     # The preStop hook sends USR1 while the application still answers. Kubernetes sends TERM when the application has ended.
     trap '[ "$pod" = stopped ] || pod=stopping; stop_watching' USR1
     trap 'pod=stopped; stop_watching' TERM
     read -r pid _ </proc/self/stat && echo "$pid" >pid
     touch header config
-    until [ "$pod" != running ] || [ -s clients ] || fetch_clients; do pause 2; done
+    until [ "$pod" != running ] || [ -s clients ] || fetch_clients; do back_off $((step += 1)) 4; done
     fetched_at=$(now)
     [ ! -e clients ] || next_client
     while [ "$pod" = running ]; do

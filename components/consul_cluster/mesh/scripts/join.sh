@@ -50,6 +50,7 @@ register() {
         ! grep -q node:write answer || echo "the mesh sync has not created the node $NODE yet" >answer
         return 1
     done
+    # Check the new registration after 2 to 4 s.
     step=4
 }
 

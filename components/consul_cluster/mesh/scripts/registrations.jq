@@ -10,7 +10,7 @@ def readiness:
 
 def checks: (readiness + {CheckID: .ID, Notes: "\(env.POD_NAMESPACE)/\(env.POD_NAME) \(env.POD_IP)"}),
     (select((.Proxy.LocalServicePort // .Port) == 0)
-        | {CheckID: "\(.ID):closed", Name: "Takes calls", Status: "critical", Notes: "The pod only calls others: it has no port"});
+        | {CheckID: "\(.ID):closed", Name: "Takes calls", Status: "critical", Notes: "The pod has no port, only outbound traffic"});
 
 def upstream: {DestinationType: "service", DestinationName: .name, LocalBindAddress: .address, LocalBindPort: .port};
 

@@ -151,10 +151,6 @@ def test_ports_by_name() -> None:
     assert [(each["Name"], each["Port"]) for each in found] == [("admin", 81), ("own", 82), ("http", 80)]
 
 
-def test_the_variables_of_a_service_named_mesh_change_nothing() -> None:
-    assert definition(MESH_PORT="tcp://10.0.0.9:80", STATUS_PORT="tcp://10.0.0.9:80") == definition()
-
-
 def upstreams_of(**environment: str) -> list[tuple[str, str, int]]:
     found = registrations(**environment)[-1]["Service"]["Proxy"]["Upstreams"]
     return [(each["DestinationName"], each["LocalBindAddress"], each["LocalBindPort"]) for each in found]

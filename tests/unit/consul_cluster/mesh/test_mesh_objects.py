@@ -35,6 +35,13 @@ def test_only_envoys_ports_are_open() -> None:
     assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home", "home"]}
 
 
+def test_of_the_clusters_pods_only_clients_and_the_mesh_sync_read_the_status() -> None:
+    naming = Naming("consul", "home")
+    _, status = mesh_policy(naming, development(**MESH))["ingress"]
+    selected = [peer["pod_selector"]["match_labels"] for peer in status["from_"]]
+    assert selected == [naming.labels("client"), naming.workload_labels("consul-mesh-sync")]
+
+
 def test_gateways_may_call_and_prometheus_may_read() -> None:
     found = callers(chart_namespace="gateways", monitoring_namespace="metrics", node_addresses=("10.0.0.0/24",))
     assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "home", "metrics", "10.0.0.0/24"]}
