@@ -232,7 +232,7 @@ def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, con
     assert "There is no pod mesh/api" in explained(stack, "mesh/api", check=False)
 
 
-def test_in_the_mesh_a_command_counts_unless_a_check_replaces_it(mesh: Consul, consul: Consul) -> None:
+def test_in_the_mesh_a_command_counts_unless_a_check_replaces_it(stack: Stack, mesh: Consul, consul: Consul) -> None:
     probe = {"exec": {"command": ["test", "!", "-e", UNREADY]}, "periodSeconds": 1}
     pods = [
         site(name, probe, "api", port="http", mesh="true", **own) for name, own in (("a", {}), ("b", {"check": "tcp"}))
@@ -244,6 +244,15 @@ def test_in_the_mesh_a_command_counts_unless_a_check_replaces_it(mesh: Consul, c
         mesh.kubectl("wait", "--for=condition=Ready=false", "pod/a", "pod/b")
         time.sleep(6)
         assert answers(mesh, "api") == {"b"}
+        assert "remove the annotation consul-cluster/check" in explained(stack, "mesh/b", check=False)
+
+
+def test_explain_names_the_check_that_fails_in_the_mesh(stack: Stack, mesh: Consul, consul: Consul) -> None:
+    with running(mesh, site("a", None, "api", port="http", mesh="true", check="/ready")):
+        wait_for("instance", lambda: healthy(consul))
+        mesh.run("a", "touch", UNREADY)
+        wait_for("critical instance", lambda: not healthy(consul))
+        assert "fails: consul-cluster/check = /ready" in explained(stack, "mesh/a", check=False)
 
 
 def test_the_instance_of_a_dead_pod_ends(cluster: LocalKubernetes, mesh: Consul, consul: Consul) -> None:

@@ -204,9 +204,9 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
     yield rule(
         f"!variables.meshed || request.kind.kind != 'Pod' || object.metadata.?labels[?'{MESH}'].orValue('') == 'true'",
-        f"'the pod has the annotation {MESH}, but has no Envoy: try again when pulumi up has ended. If you "
-        "add sidecars yourself, use those of mesh_sidecar, with its labels. If the pod is a copy of another, remove "
-        "the containers and volumes consul-*'",
+        f"'the pod has the annotation {MESH}, but has no Envoy, or not the label of that name: try again when pulumi "
+        "up has ended. If you add sidecars yourself, use those of mesh_sidecar, with its labels. If the pod is a "
+        "copy of another, keep that label, or remove the containers and volumes consul-*'",
     )
     # The label closes the pod's ports.
     yield rule(

@@ -124,7 +124,8 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
             return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
     wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else [])]
     if missing := [name for name in wanted if name not in init_containers(pod)]:
-        first = "Only new pods get it:" if settings.get("registerPods") else "Set registerPods, run pulumi up, and"
+        add = "Set registerPods and run pulumi up, or add the sidecars yourself (docs/applications.md). Then"
+        first = "Only new pods get it:" if settings.get("registerPods") else add
         return f"the pod has no container {missing[0]}", f"{first} {_REPLACE}"
     if _is_meshed(pod) and pod["metadata"].get("labels", {}).get(MESH) != "true":
         return f"the pod has no label {MESH}=true", f"Add it to the pod template if it has the sidecars, and {_REPLACE}"
@@ -175,8 +176,11 @@ def _check(facts: Facts) -> tuple[str, str]:
         if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
             return f"{instance} is a healthy instance of {facts.service} at {node}", ""
         remedy = f"If the probe is a command, or is redirected, set {PREFIX}check to a path that shows readiness"
-        if any(check.get("Type") == "pod-readiness" for check in entry["Checks"]):
+        kinds = {check.get("Type") for check in entry["Checks"]}
+        if "pod-readiness" in kinds:
             remedy = _REPAIR_SYNC
+        elif "pod-check" in kinds:
+            remedy = f"If only ready pods should get calls, remove the annotation {PREFIX}check"
         return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
@@ -186,9 +190,7 @@ def _check(facts: Facts) -> tuple[str, str]:
         return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
     if check.get("Type", "").startswith("pod-") and (outside := _outside_application(facts, instance)):
         return outside
-    # The catalog gets an output late if the status stays the same.
-    said = " ".join(check["Output"].split())[:200] or _last_line(facts)
-    text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {said}"
+    text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {_cause(facts, check)}"
     if not check["ServiceID"] or check["CheckID"].endswith(":sidecar"):
         return text, f"Run consul-cluster status, and read the sidecar's log: {logs(facts.pod, facts.sidecar)}"
     reach = (
@@ -198,6 +200,17 @@ def _check(facts: Facts) -> tuple[str, str]:
     )
     ready = f"Make the application ready (the pod: {pod_state(facts.pod)})"
     return text, f"{ready}. If it is ready, check that it {reach}: docs/workloads.md"
+
+
+def _cause(facts: Facts, check: Json) -> str:
+    if check.get("Type") == "pod-check":
+        return (
+            f"Envoy's check of the application fails: {PREFIX}check = {_annotations(facts.pod).get(f'{PREFIX}check')}"
+        )
+    if check.get("Type") == "pod-readiness":
+        return "The pod is not ready"
+    # The catalog gets an output late if the status stays the same.
+    return " ".join(check["Output"].split())[:200] or _last_line(facts)
 
 
 def _outside_application(facts: Facts, instance: str) -> tuple[str, str] | None:
