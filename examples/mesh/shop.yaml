@@ -26,7 +26,7 @@ spec:
             - sh
             - -c
             - |
-              trap exit TERM
+              trap 'exit 0' TERM
               nc -ll -p 5432 -e sh -c 'grep -qx . && printf "HTTP/1.0 200 OK\r\n\r\n$HOSTNAME\n"' & wait
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
 ---
@@ -56,6 +56,6 @@ spec:
             - sh
             - -c
             - |
-              trap exit TERM
+              trap 'exit 0' TERM
               nc -ll -p 8080 -e sh -c 'grep -qx . && curl --silent --include 127.0.0.1:5432' & wait
           securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }

@@ -55,10 +55,10 @@ def prepared(folder: Path, pod: dict[str, str], trusted: str = "") -> list[str |
 
 
 @contextmanager
-def running(command: list[str | Path], folder: Path) -> Generator[None]:
+def running(command: list[str | Path], folder: Path) -> Generator[subprocess.Popen]:
     with subprocess.Popen(command, cwd=folder) as process:
         try:
-            yield
+            yield process
         finally:
             process.kill()
 
@@ -188,6 +188,9 @@ def test_envoy_holds_back_only_the_first_answer_of_each_stream(tmp_path: Path) -
             yield bytes([4 << 3 | 2, len(kind), *kind, 5 << 3 | 2, len(nonce), *nonce])
             next(request for request in requests if nonce in request)
             held.append(time.monotonic() - sent > 0.95)
+        if len(held) == 6:
+            # The last stream is open when Envoy stops.
+            list(requests)
 
     methods = {"DeltaAggregatedResources": grpc.stream_stream_rpc_method_handler(serve)}
     handler = grpc.method_handlers_generic_handler("envoy.service.discovery.v3.AggregatedDiscoveryService", methods)
@@ -197,8 +200,10 @@ def test_envoy_holds_back_only_the_first_answer_of_each_stream(tmp_path: Path) -
     pod["GRPC_PORT"] = str(server.add_secure_port("127.0.0.1:0", keys))
     server.start()
     try:
-        with running(prepared(tmp_path, pod, own["ca.crt"]), tmp_path):
+        with running(prepared(tmp_path, pod, own["ca.crt"]), tmp_path) as process:
             wait_for("three streams", lambda: len(held) >= 6, 30)
+            process.terminate()
+            assert process.wait(10) == 0
     finally:
         server.stop(None)
     assert all(held[::2])

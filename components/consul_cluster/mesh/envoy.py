@@ -124,7 +124,7 @@ def envoy_bootstrap(
 ) -> dict[str, Any]:
     """Return the template of the bootstrap of an application's Envoy."""
     text = Template((SCRIPTS / _BOOTSTRAP).read_text()).substitute(
-        hold_ms=1000 * hold_seconds,
+        hold=f"{hold_seconds}s",
         first_pause=f"{reconnect_seconds}s",
         longest_pause=f"{max(reconnect_seconds, _LONGEST_PAUSE_SECONDS)}s",
     )

@@ -94,15 +94,14 @@ static_resources:
                 mutations:
                   request_mutations:
                     - append: { header: { key: x-consul-token, value: "%UPSTREAM_METADATA(consul:token)%" } }
-            # Hold back the start of a stream. Envoy's Lua cannot sleep, but a request whose body never comes waits for its time-out.
+            # Hold back the start of a stream, until this call times out: the admin interface waits for the end of a request.
+            # With a Lua filter here, Envoy would crash at every stop.
             - name: hold
               typed_config:
-                "@type": type.googleapis.com/envoy.extensions.filters.http.lua.v3.Lua
-                default_source_code:
-                  inline_string: >-
-                    function envoy_on_response(stream)
-                    local request = {[":method"] = "POST", [":path"] = "/ready", [":authority"] = "envoy", ["content-length"] = "1"}
-                    stream:httpCall("admin", request, nil, $hold_ms)
-                    end
+                "@type": type.googleapis.com/envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor
+                grpc_service: { envoy_grpc: { cluster_name: admin } }
+                processing_mode: { request_header_mode: SKIP }
+                message_timeout: $hold
+                failure_mode_allow: true
             - name: codec
               typed_config: { "@type": type.googleapis.com/envoy.extensions.filters.http.upstream_codec.v3.UpstreamCodec }
