@@ -264,6 +264,14 @@ def test_the_instance_of_a_dead_pod_ends(cluster: LocalKubernetes, mesh: Consul,
         wait_for("end of the instance", lambda: "api" not in consul.consul("catalog", "services"), 45)
 
 
+def test_status_reports_a_missing_service_of_the_mesh(stack: Stack, mesh: Consul) -> None:
+    mesh.kubectl("delete", "service", "consul-mesh-pods")
+    said = consul_cluster(stack, "status", stack.name, check=None)
+    stack.pulumi("up", "--yes", "--skip-preview", "--refresh")
+    assert "The Service mesh/consul-mesh-pods is missing" in said
+    assert "is missing" not in consul_cluster(stack, "status", stack.name, check=None)
+
+
 def test_maintenance_in_the_mesh(stack: Stack, mesh: Consul, consul: Consul) -> None:
     with running(mesh, *(site(name, None, "api", port="http", mesh="true") for name in "ab")):
         consul_cluster(stack, "maint", stack.name, "mesh/a", "--enable", "--reason", "repair")

@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from consul_cluster.agents.memory import NEED_METRICS
+from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.changes.record import ACCESSORS, fingerprint_name
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
@@ -148,6 +149,8 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync, naming.mesh_sync)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
+    if naming.mesh_sync in deployments:
+        workload_problems += _missing_mesh_services(server, cluster)
     asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
     answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
     agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
@@ -218,6 +221,19 @@ def _service_problems(server: Server, cluster: RecordedCluster) -> Iterator[str]
     with suppress(OperationError):
         for service, problem in service_problems(server).items() if cluster.settings.get("registerServices") else ():
             yield f"The instances of the Service {service} are not up to date: {problem}"
+
+
+def _missing_mesh_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    name = pods_service(server.naming)
+    # The user may lack the right to list them.
+    with suppress(OperationError):
+        services = server.objects("services", "--all-namespaces", f"--field-selector=metadata.name={name}")
+        found = {each["metadata"]["namespace"] for each in services}
+        for namespace in sorted({*cluster.settings.get("meshNamespaces", ()), server.naming.namespace} - found):
+            yield (
+                f"The Service {namespace}/{name} is missing, so the health of the mesh's pods there is not updated. "
+                "Run pulumi up --refresh"
+            )
 
 
 def _by_name(objects: Sequence[dict[str, Any]], kind: str) -> dict[str, dict[str, Any]]:
