@@ -241,7 +241,8 @@ def test_prometheus_finds_each_envoy(mesh: Consul, stack: Stack, settings: dict[
     (monitor,) = (each["spec"] for each in consul.objects("podmonitors"))
     ((label,), (endpoint,)) = monitor["selector"]["matchLabels"].items(), monitor["podMetricsEndpoints"]
     found = mesh.objects("pods", f"--selector={'='.join(label)}")
-    assert (monitor["namespaceSelector"], len(found)) == ({"matchNames": ["mesh"]}, 4)
+    assert monitor["namespaceSelector"] == {"matchNames": ["mesh"]}
+    assert [each["metadata"]["name"].split("-")[0] for each in found] == ["db", "db", "edge", "report", "web"]
     port = {"name": endpoint["port"], "containerPort": 20001, "protocol": "TCP"}
     assert all(each["spec"]["initContainers"][1]["ports"] == [port] for each in found)
 
