@@ -133,6 +133,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     server = Server(naming, timeout_seconds=_SHORT_TIMEOUT_SECONDS)
     update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
     mark = pool.submit(server.kubectl, "get", "configmap", naming.formed, "--ignore-not-found", "--output=name")
+    missing = pool.submit(list, _missing_mesh_services(server, cluster))
     listed = server.objects("pods,jobs,cronjobs", selector({INSTANCE_LABEL: naming.name}))
     every_pod = _by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
@@ -149,8 +150,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync, naming.mesh_sync)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
-    if naming.mesh_sync in deployments:
-        workload_problems += _missing_mesh_services(server, cluster)
+    workload_problems += missing.result()
     asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
     answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
     agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
@@ -224,6 +224,8 @@ def _service_problems(server: Server, cluster: RecordedCluster) -> Iterator[str]
 
 
 def _missing_mesh_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
+    if server.naming.mesh_sync not in cluster.deployments:
+        return
     name = pods_service(server.naming)
     # The user may lack the right to list them.
     with suppress(OperationError):
