@@ -4,9 +4,9 @@ import json
 import re
 import subprocess
 import time
-from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack
+from hashlib import sha256
 from typing import Any
 
 import pytest
@@ -315,14 +315,21 @@ def test_instances_are_spread_again_after_a_rolling_update(stack: Stack, mesh: C
     def places() -> list[tuple[str, str]]:
         return sorted((each["Service"]["ID"], each["Node"]["Node"]) for each in instances(consul, "api"))
 
+    def first_client(instance: str) -> str:
+        return min(addresses, key=lambda client: sha256(f"{instance} {addresses[client]}\n".encode()).digest())
+
+    listed = consul.kubectl("get", "configmap/consul-registration", "--output=jsonpath={.data.clients}")
+    addresses = {f"consul-client-{number}": address for number, address in enumerate(listed.split())}
     many = workload("Deployment", application("api", port="8080"))
     many["spec"]["replicas"] = 12
     with running(mesh, many):
-        before = wait_for("instances", lambda: len(found := places()) == 12 and found, 120)
-        assert len(Counter(node for _, node in before)) > 1
+        # A sidecar starts at its second client if the first one is slow.
+        started = wait_for("instances", lambda: len(found := dict(places())) == 12 and found, 120)
+        spread = [(instance, first_client(instance)) for instance in started]
+        assert len({client for _, client in spread}) > 1
         consul.kubectl("rollout", "restart", "statefulset/consul-client")
         consul.kubectl("rollout", "status", "statefulset/consul-client")
-        wait_for("instances at their first clients", lambda: places() == before, 120)
+        wait_for("instances at their first clients", lambda: places() == spread, 120)
     wait_for("end of the instances", lambda: not instances(consul, "api", ""))
     agents = json.loads(consul_cluster(stack, "status", stack.name, "--json"))["agents"]
     assert [0 < agent["memoryNeedPercent"] < 75 for agent in agents] == [True] * 6
