@@ -89,7 +89,9 @@ def test_a_restore_brings_back_the_exports_and_queries_that_its_snapshot_lacks(p
         west.api(path, "DELETE")
     wait_for("end of the export", lambda: not pair.east.imported("web"))
     consul_cluster(west.stack, "snapshot", "west", file)
-    consul_cluster(west.stack, "restore", "west", file, "--yes")
+    printed = consul_cluster(west.stack, "restore", "west", file, "--yes")
+    assert "Restarting the leader" in printed
+    assert "warning" not in printed
     assert [query["Name"] for query in west.api("query")] == ["web"]
     wait_for("export", lambda: pair.east.imported("web"), 130)
 
