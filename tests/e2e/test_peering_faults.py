@@ -172,6 +172,8 @@ def test_the_instances_of_a_silent_peer_stay_unless_they_are_withdrawn(pair: Pai
     east, west = pair
     west.register("web")
     wait_for("instance", lambda: east.imported("web"))
+    # The first one comes 15 s after the handshake. Without it, the status has no time to report.
+    wait_for("heartbeat", lambda: str(west.api("peering/east")["StreamStatus"]["LastHeartbeat"]).startswith("20"))
     with no_call_fails(west.apps), ticking(pair) as lags, servers_blocked(pair):
         opens = time.monotonic() + 150
         wait_for("message", lambda: "The peer east is silent, last heard 20" in west.status(), 70)
