@@ -36,7 +36,7 @@ def real_pods(folder: Path, cluster: LocalKubernetes, _rounds: int, console: Con
     pod["spec"]["containers"][0]["readinessProbe"] = {"httpGet": {"path": "/health", "port": 8080}, "timeoutSeconds": 2}
     load, real = f"{_REAL_PODS} pods", workload("Deployment", pod)
     with (
-        production(folder, cluster, clientReplicas=10) as (stack, consul, mesh),
+        production(folder, cluster) as (stack, consul, mesh),
         pods_preferred(cluster),
         running(mesh, account("real"), real),
     ):
