@@ -242,6 +242,9 @@ config:
   configEntries:
     description: Consul's config entries, such as service defaults, resolvers, splitters and routers
     default: []
+  teamRules:
+    description: Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and other config entries, for the services that `serviceLogins` reserves for their namespace
+    default: false
   meshAccessLogs:
     description: Whether the mesh's proxies log each connection or request
     default: false

@@ -12,13 +12,24 @@ from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SER
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
 from consul_cluster.consul.prepared_queries import QUERIES_FILE, queries_file
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import CLIENT, GATEWAY, HEALTH, LOGOUT, MESH_SYNC, PEER_WATCH, SERVER, SNAPSHOT, SYNC
+from consul_cluster.identity import (
+    CLIENT,
+    GATEWAY,
+    HEALTH,
+    LOGOUT,
+    MESH_SYNC,
+    PEER_WATCH,
+    RULES_SYNC,
+    SERVER,
+    SNAPSHOT,
+    SYNC,
+)
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys
 
 # The beginnings of the names of the tokens that are keys of the agents' Secret.
-_MOUNTED_PREFIXES = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC, MESH_SYNC)
+_MOUNTED_PREFIXES = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC, MESH_SYNC, RULES_SYNC)
 
 # Key of the ACL Job's ConfigMap, in addition to one key for each policy.
 REVOKED = "revoked"

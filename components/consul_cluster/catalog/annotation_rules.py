@@ -31,6 +31,12 @@ ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
 PORT = f"{PREFIX}port"
 MESH = f"{PREFIX}mesh"
 UPSTREAMS = f"{PREFIX}upstreams"
+OPEN_PORTS = f"{PREFIX}open-ports"
+ENVOY_RESOURCES = f"{PREFIX}envoy-resources"
+
+TRANSPARENT = "transparent"
+"""The item of MESH with which all calls of a pod pass Envoy."""
+
 CONTAINERS = f"{PREFIX}containers"
 """The annotation in which the admission policy describes the pod's containers: containers.py."""
 

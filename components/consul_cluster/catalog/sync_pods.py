@@ -1,4 +1,4 @@
-"""Two pods that copy what Kubernetes knows into the catalog: those of the sync, and those of the mesh sync."""
+"""Two pods that copy what Kubernetes knows into Consul: those of the sync, the mesh sync, or the rules sync."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -19,15 +19,18 @@ from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR, node_spread, prefer_apart
-from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
+from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces, grant_in_namespaces
 
 SERVICES_RULE = {"api_groups": [""], "resources": ["services"], "verbs": ["list", "watch"]}
 SLICES_RULE = {"api_groups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": ["list", "watch"]}
 
+NEW_PODS_FIRST = {"max_surge": "100%", "max_unavailable": 0}
+"""The rolling update during which a pod runs at all times. Pods with different settings must agree."""
+
 
 @dataclass(frozen=True)
 class SyncProgram:
-    """What the pods run. They have the token of `role`, and the permissions `rules` in all namespaces.
+    """What the pods run. They have the token of `role`, and the permissions `rules` in `namespaces`, or in all.
 
     A pod is ready while its working folder has all `ready_files`.
     """
@@ -39,13 +42,16 @@ class SyncProgram:
     rules: Sequence[Any]
     ready_files: Sequence[str]
     rolling_update: Mapping[str, int | str]
+    namespaces: Sequence[str] = ()
 
 
 def create_sync_pods(
     name: str, program: SyncProgram, cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
 ) -> Deployment:
     """Create the Deployment, its permissions and its PodDisruptionBudget."""
-    if program.rules:
+    if program.namespaces:
+        grant_in_namespaces(cluster, name, program.namespaces, program.rules, opts)
+    elif program.rules:
         # One watch covers all namespaces, and some of them may not exist yet.
         grant_in_all_namespaces(cluster, name, program.role, program.rules, opts)
     places = {"CONSUL_HTTP_ADDR": servers_url(cluster.naming), "ACCOUNT_DIR": ACCOUNT_DIR, "WORK": SYNC_DIR}

@@ -11,6 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from consul_cluster.consul.team_rules import team_services
 from consul_cluster.identity import (
     AGENT,
     CLIENT,
@@ -19,6 +20,7 @@ from consul_cluster.identity import (
     LOGOUT,
     MESH_SYNC,
     PEER_WATCH,
+    RULES_SYNC,
     SERVER,
     SNAPSHOT,
     SYNC,
@@ -147,6 +149,9 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.mesh_namespaces:
         own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
         yield Token(MESH_SYNC, agents, own + _WRITE_SERVICES)
+    if settings.team_rules:
+        owned = (f'service "{name}" {{ policy = "write", intentions = "write" }}\n' for name in team_services(settings))
+        yield Token(RULES_SYNC, agents, 'service_prefix "" { policy = "deny" }\n' + "".join(owned))
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

@@ -24,6 +24,7 @@ from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_M
 from consul_cluster.consul.gateway_entries import known_kinds
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
 from consul_cluster.consul.prepared_queries import QUERIES_FILE
+from consul_cluster.consul.team_rules import team_environment
 from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
@@ -46,6 +47,7 @@ def entries_environment(settings: Settings, running_image: str = "") -> dict[str
         "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
         "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image)),
         "ENTRY_MARK": MARK_TEXT,
+        **team_environment(settings),
         "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
         "REFUSED": str(ENTRIES_REFUSED),
         "DATACENTER": settings.datacenter,

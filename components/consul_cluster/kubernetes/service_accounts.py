@@ -43,3 +43,22 @@ def grant_in_all_namespaces(
         subjects=[{"kind": "ServiceAccount", "name": account, "namespace": cluster.namespace}],
         opts=opts,
     )
+
+
+def grant_in_namespaces(
+    cluster: Cluster, account: str, namespaces: Sequence[str], rules: Sequence[Any], opts: pulumi.ResourceOptions
+) -> None:
+    """Create a Role with these rules in each namespace, and bind it to a ServiceAccount in the cluster's namespace."""
+    from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
+
+    name = cluster.namespace.apply(lambda own: f"{account}.{own}")
+    for namespace in namespaces:
+        metadata: Any = {"namespace": namespace, "name": name, "labels": cluster.naming.labels()}
+        role = Role(f"{account}-{namespace}", metadata=metadata, rules=rules, opts=opts)
+        RoleBinding(
+            f"{account}-{namespace}",
+            metadata=metadata,
+            role_ref={"api_group": "rbac.authorization.k8s.io", "kind": "Role", "name": role.metadata.name},
+            subjects=[{"kind": "ServiceAccount", "name": account, "namespace": cluster.namespace}],
+            opts=opts,
+        )

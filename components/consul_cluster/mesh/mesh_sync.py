@@ -8,7 +8,7 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.catalog.sync_pods import SLICES_RULE, SyncProgram, create_sync_pods
+from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import STATUS_PORT
 from consul_cluster.identity import MESH_LABELS, MESH_SYNC
@@ -20,9 +20,6 @@ from consul_cluster.mesh.envoy import SCRIPTS
 from consul_cluster.network.services import Services
 
 _WATCH_SECONDS = 10
-
-# A pod must run at all times. Pods with different settings agree about the namespaces that both know.
-_NEW_PODS_FIRST = {"max_surge": "100%", "max_unavailable": 0}
 
 
 def create_pods_service(
@@ -58,5 +55,5 @@ def create_mesh_sync(
         "TOKEN_GENERATION": str(settings.agent_keys[0]),
     }
     command = shell(SCRIPTS / "mesh_sync.sh", jq_program("readiness.jq", folder=SCRIPTS))
-    program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, [SLICES_RULE], ["ready"], _NEW_PODS_FIRST)
+    program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, [SLICES_RULE], ["ready"], NEW_PODS_FIRST)
     return [create_sync_pods(naming.mesh_sync, program, cluster, files, acl, opts)]

@@ -154,7 +154,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
 
 
 def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
-    """Yield the connections of Envoys to the servers, and those of the mesh sync."""
+    """Yield the connections of Envoys to the servers, and those of the mesh sync and the rules sync."""
     servers, sync = _pods(naming.labels(SERVER)), _pods(naming.workload_labels(naming.mesh_sync))
     (labelled,) = _pods(MESH_LABELS)
     mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
@@ -163,6 +163,10 @@ def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield sync, servers, tcp(HTTPS_PORT)
     yield sync, _ANYBODY, _KUBERNETES_API
     yield sync, mesh, tcp(STATUS_PORT)
+    if settings.team_rules:
+        rules_sync = _pods(naming.workload_labels(naming.rules_sync))
+        yield rules_sync, servers, tcp(HTTPS_PORT)
+        yield rules_sync, _ANYBODY, _KUBERNETES_API
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:

@@ -187,6 +187,8 @@ class Settings(
                 yield Conflict(["config_entries"], reason, f"[{index}]", NOT_SHOWN)
 
     def _mesh_conflicts(self) -> Iterator[Conflict]:
+        if self.team_rules and not self.mesh_namespaces:
+            yield Conflict(["team_rules"], "add the teams' namespaces to meshNamespaces")
         for index, namespace in enumerate(self.mesh_namespaces):
             if not self.acl_enabled:
                 yield Conflict(

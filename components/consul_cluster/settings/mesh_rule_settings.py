@@ -145,6 +145,15 @@ class MeshRuleSettings(Topic):
             ),
         ),
     ] = ()
+    team_rules: Annotated[
+        bool,
+        Setting(
+            purpose="Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and "
+            "other config entries, for the services that `serviceLogins` reserves for their namespace",
+            allowed="true or false; true only with meshNamespaces",
+            change=Change("in place, restarts no agent; `false` deletes these entries in Consul"),
+        ),
+    ] = False
     mesh_access_logs: Annotated[
         bool,
         Setting(

@@ -2,6 +2,7 @@
 # so first find an order of changes on a temporary agent that has a copy of them: docs/adr/0040-try-config-entries-first.md.
 #   ENTRIES  a file with a line `KIND/NAME JSON` for each entry; missing if there is none
 #   ENTRY_KINDS, ENTRY_MARK  the kinds between commas, and the KEY=VALUE in the Meta of the stack's entries
+#   TEAM_SERVICES, TEAM_MARK  as for rules_sync.sh
 #   MANAGEMENT_DIR, DATACENTER  the cluster
 #   TRIAL_IP  the loopback address of the temporary agent
 #   ENTRIES_TIMEOUT  how long to try
@@ -23,15 +24,20 @@ on_trial() (
     "$@"
 )
 
-# Copy the cluster's entries into the file copies, and list them in the files own and foreign. Consul ignores the case of names.
+# Copy the cluster's entries into the file copies, and list them in the files own, teams and foreign. Consul ignores the case of names.
+# If a team has lost a service, its entries count as own, and so are deleted.
 read_entries() {
     # After its first line, an error has the earlier answers.
     call "config/{$ENTRY_KINDS}" --fail-early >live 2>error || { head -n 1 error; return 1; }
     jq --raw-output '.[] | "write copy \(.)"' live >copies &&
         jq --raw-output '.[] | (.Name // "mesh" | ascii_downcase) as $name
-            | if any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK) and ($name | test("\\A[-_a-z0-9*]+\\z"))
+            | (.Meta["managed-by"] == env.TEAM_MARK) as $of_team
+            | if $of_team and ("\(.Meta["config-map"] // "" | split("/")[0])/\($name)" | IN(env.TEAM_SERVICES | split(" ")[]))
+              then "teams \(.Kind)/\($name)"
+              elif ($of_team or any(.Meta // {} | to_entries[]; "\(.key)=\(.value)" == env.ENTRY_MARK)) and ($name | test("\\A[-_a-z0-9*]+\\z"))
               then "own \(.Kind)/\($name)" else "foreign \(.Kind)/\($name | gsub("\n"; " "))" end' live >listed || return
     sed -n 's/^own //p' listed >own
+    sed -n 's/^teams //p' listed >teams
     sed -n 's/^foreign //p' listed >foreign
     if [ -e "$ENTRIES" ]; then sed 's/^/write /' "$ENTRIES"; fi >declared
     cut -d ' ' -f 2 declared >names
@@ -90,13 +96,27 @@ put_off_suspect() {
     return 1
 }
 
+# The stack wins: delete one entry of a team for a service that Consul's refusals name. Fail if none is left.
+evict_team_entry() {
+    local kind entry
+    for kind in router splitter resolver intentions defaults; do
+        for entry in $(sort teams names names evicted | uniq -u | grep "^service-$kind/"); do
+            grep -qF -e "/${entry#*/}:" -e "\"${entry#*/}\"" refusals && on_trial take delete "$entry" >/dev/null || continue
+            echo "$entry" >>evicted
+            echo "delete $entry" >>plan
+            return
+        done
+    done
+    return 1
+}
+
 # Writes come first, so that a call which the old and the new intentions allow is never denied.
 make_plan() {
     settle copies
-    : >plan; : >later
+    : >plan; : >later; : >evicted
     { cat declared; sort names names own | uniq -u | sed 's/^/delete /'; } >steps
-    until settle steps; do put_off_suspect || return; done
-    settle later
+    until settle steps; do put_off_suspect || evict_team_entry || return; done
+    until settle later; do evict_team_entry || return; done
 }
 
 refuse() {

@@ -4,28 +4,14 @@
 #   NODE_PREFIX  the prefix of the nodes' names in the catalog
 #   SERVERS  the IP address of the servers' Service, so that health does not depend on DNS
 #   STATUS_PORT  where Envoy reports the result of consul-cluster/check
-#   ACCOUNT_DIR  the pod's access to Kubernetes
-#   TIMEOUT  the seconds of a watch
-#   WORK  a directory. It has the file ready while rounds succeed
+#   WORK  a directory. It has the file ready while rounds succeed. rounds.sh has further variables
 set -u
 . library.sh
+. ../rounds.sh
 
 READINESS=$1
 SLICES="/apis/discovery.k8s.io/v1/endpointslices?labelSelector=kubernetes.io/service-name=$SERVICE&pretty=false"
 OWN=node-meta=mesh-sync:true
-
-# Request a round. At most one request waits, so that the pipe cannot fill.
-wake() { [ -e woken ] || { true >woken; echo; }; }
-
-# The round at the start of each watch finds what has changed in the catalog, for example by a restore.
-follow_slices() {
-    while :; do
-        wake
-        call_kubernetes "$SLICES&watch=true&timeoutSeconds=$TIMEOUT" --no-buffer --max-time $((TIMEOUT + 5)) \
-            --header "Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1" 2>watch.error | while read -r _; do wake; done
-        [ ! -s watch.error ] || back_off 3 2
-    done
-}
 
 # Write a line `URL STATUS` into the file answers for each Envoy in the file urls.
 ask_envoys() {
@@ -53,28 +39,12 @@ round() {
     done
 }
 
-# A short time limit finds a lost server soon. It grows with each failure, in case the server is only busy.
-work() {
-    local failures said
-    while read -r _; do
-        failures=0
-        until rm -f woken; said=$(round $((failures < 9 ? 3 + 3 * failures : 30)) 2>&1 </dev/null); do
-            case $said in *"index is stale"*) back_off 0 1; continue ;; esac
-            echo "A round has failed, trying again: $(one_line "$said" | cut -c -400)"
-            rm -f ready
-            back_off "$failures" 4
-            failures=$((failures + 1))
-        done
-        [ -e ready ] || { true >ready; echo "The catalog is up to date"; }
-    done
-}
-
 main() {
     cd "$WORK" && rm -f ready woken || return
     true >urls; true >answers
     echo '{}' >orphans
     trap exit TERM
-    { follow_slices & ask_envoys; } | work &
+    { follow_kubernetes "$SLICES" & ask_envoys; } | work Readiness &
     wait
 }
 

@@ -147,7 +147,8 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, naming.sync, naming.mesh_sync)
+    syncs = (naming.sync, naming.mesh_sync, naming.rules_sync)
+    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
     workload_problems += missing.result()

@@ -1,0 +1,53 @@
+"""The pods that copy the teams' config entries from ConfigMaps to Consul: README.md beside this file."""
+
+import pulumi
+
+from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.catalog.sidecar import jq_program
+from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram, create_sync_pods
+from consul_cluster.cluster import Cluster
+from consul_cluster.consul.mesh_entries import MARK
+from consul_cluster.consul.team_rules import RULES_SELECTOR, TEAM_KINDS, team_environment
+from consul_cluster.identity import RULES_SYNC
+from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.mesh.envoy import SCRIPTS
+from consul_cluster.settings import Settings
+
+_WATCH_SECONDS = 20
+
+_PERMISSIONS = [
+    {"api_groups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]},
+    {"api_groups": [""], "resources": ["events"], "verbs": ["create", "update"]},
+]
+
+
+def rules_sync_program(settings: Settings) -> SyncProgram:
+    """Return what the pods run. Pure."""
+    environment = {
+        "NAMESPACES": " ".join(settings.mesh_namespaces),
+        "SELECTOR": RULES_SELECTOR,
+        "KINDS": ",".join(TEAM_KINDS),
+        "STACK_MARK": MARK["managed-by"],
+        # A new token replaces the pods, as for the mesh sync.
+        "TOKEN_GENERATION": str(settings.agent_keys[0]),
+        **team_environment(settings),
+    }
+    filters = (jq_program(name, folder=SCRIPTS) for name in ("team_entries.jq", "team_changes.jq", "team_events.jq"))
+    command = shell(SCRIPTS / "rules_sync.sh", *filters)
+    return SyncProgram(
+        RULES_SYNC,
+        command,
+        environment,
+        _WATCH_SECONDS,
+        _PERMISSIONS,
+        ["ready"],
+        NEW_PODS_FIRST,
+        settings.mesh_namespaces,
+    )
+
+
+def create_rules_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+    """Create the Deployment, with `team_rules`. It may read ConfigMaps only in the namespaces of the mesh."""
+    if cluster.settings.team_rules:
+        create_sync_pods(cluster.naming.rules_sync, rules_sync_program(cluster.settings), cluster, files, acl, opts)

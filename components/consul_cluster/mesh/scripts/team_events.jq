@@ -1,0 +1,22 @@
+# Print one Event for each ConfigMap. The input is the first line of team_changes.jq, and $refusals is the file of rules_sync.sh.
+
+# Kubernetes deletes an Event after an hour. This number changes every 10 minutes, and the Event is then written again.
+def period: now / 600 | floor | tostring;
+
+def verdict($count):
+    if . == [] then {type: "Normal", reason: "Applied", message: "Entries in effect: \($count)"}
+    else {type: "Warning", reason: "Refused", message: (.[:10] + [.[10:] | select(. != []) | "and \(length) more"] | join("\n"))} end;
+
+($refusals | split("\n") | map(split(" ") | select(. != []) | {key: .[0], value: (.[1:] | join(" ") | .[:400])}) | from_entries) as $reasons
+| . as {$maps, $items, $removed} | $maps[] as $map
+| ($items | map(select(.map == $map.name))) as $own
+| [
+    ($own[] | "\(.key): \(.problem // "Consul refuses \(.id): \($reasons[.id] | values)")"),
+    # A deleted ConfigMap has no Events. One of the others needs its entry.
+    ($removed[] | select(.map == $map.name or $maps[.map] == null) | "Consul cannot delete \(.id): \($reasons[.id] | values)")
+]
+| verdict($own | length) + {
+    metadata: {name: "consul-rules.\($map.uid)", annotations: {period: period}},
+    involvedObject: ({apiVersion: "v1", kind: "ConfigMap"} + $map),
+    source: {component: "consul-rules-sync"}
+}
