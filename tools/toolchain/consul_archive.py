@@ -1,8 +1,8 @@
 """Consul's container image under its official name, built from the toolchain's programs.
 
-Like the official image it has `consul`, `curl`, `getent`, `jq`, a shell, the user `consul` (100:1000), and the folders
-for data and configuration. Its entry point is `consul`, not the official shell script, which only changes the user in
-addition.
+Like the official image it has `consul`, `curl`, `getent`, `jq`, `iptables`, a shell, the user `consul` (100:1000), and
+the folders for data and configuration. Its entry point is `consul`, not the official shell script, which only changes
+the user in addition.
 """
 
 from __future__ import annotations
@@ -17,6 +17,7 @@ from tools.toolchain.parts import named
 ARCHIVE = "consul.tar"
 UID, GID = 100, 1000
 
+_PLACES = ("usr/bin", "bin", "usr/sbin")
 _CERTIFICATES = Path("/etc/ssl/certs/ca-certificates.crt")
 _PASSWD = f"root:x:0:0:root:/root:/bin/sh\nconsul:x:{UID}:{GID}:consul:/home/consul:/sbin/nologin\n"
 _GROUP = f"root:x:0:\nconsul:x:{GID}:\n"
@@ -36,7 +37,7 @@ def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: 
     nodes = [
         *image_writer.busybox(debian / "bin" / "busybox"),
         *programs,
-        *_with_libraries("curl", "getent", "jq"),
+        *(image_writer.file(path, source) for path, source in _debian_files().items()),
         # The C library resolves names as Go does: /etc/hosts first, then DNS.
         image_writer.file("/etc/nsswitch.conf", b"hosts: files dns\n", mode=0o644),
         image_writer.file("/etc/passwd", _PASSWD.encode(), mode=0o644),
@@ -71,11 +72,15 @@ def _roots() -> list[Path]:
 
 
 def _program(name: str) -> Path:
-    return next(file for root in _roots() for place in ("usr/bin", "bin") if (file := root / place / name).exists())
+    return next(file for root in _roots() for place in _PLACES if (file := root / place / name).exists())
 
 
-def _with_libraries(*names: str) -> list[image_writer.Node]:
-    files: dict[str, Path] = {}
-    for name in names:
-        files |= {f"/usr/bin/{name}": _program(name), **shared_libraries.of(_program(name), *_roots())}
-    return [image_writer.file(path, source) for path, source in files.items()]
+def _debian_files() -> dict[str, Path]:
+    """Return the programs, their libraries and the extensions of iptables, by their paths in the image."""
+    programs = {name: _program(name) for name in ("curl", "getent", "jq")}
+    programs |= dict.fromkeys(("iptables", "ip6tables"), _program("xtables-nft-multi"))
+    root = _roots()[0]
+    files = {f"/{file.relative_to(root)}": file.resolve() for file in sorted(root.glob("usr/lib/*/xtables/*.so"))}
+    for name, program in programs.items():
+        files |= {f"/usr/bin/{name}": program, **shared_libraries.of(program, *_roots())}
+    return files

@@ -156,7 +156,7 @@ CLUSTER = (
     GivenPart("consul", makes=("consul",), program=_GIVEN_CONSUL)
     if _GIVEN_CONSUL
     else _consul("consul", DEFAULT_CONSUL_VERSION, 180),
-    DebianPart("curl", packages=("curl", "libc-bin"), closure=True),
+    DebianPart("curl", packages=("curl", "libc-bin", "iptables"), closure=True),
     _jq(),
     # The examples run the image with the default tag.
     ConsulImagePart(
