@@ -19,6 +19,12 @@ AGENT = "consul"
 ENVOY = "consul-envoy"
 """The name of Envoy's container in a pod of the mesh."""
 
+REDIRECT = "consul-redirect"
+"""The name of the init container of a pod with a transparent proxy."""
+
+OPEN_PORT_NAMES = [f"consul-open-{index}" for index in range(8)]
+"""The names of the container ports that the mesh's NetworkPolicy opens to everybody."""
+
 MESH_LABELS = {f"{PROJECT}/mesh": "true"}
 """The labels by which NetworkPolicies, the mesh sync and Prometheus find the pods of the mesh."""
 

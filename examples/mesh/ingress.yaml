@@ -14,6 +14,7 @@ spec:
       annotations:
         consul-cluster/port: "8000"
         consul-cluster/mesh: "web:8080"
+        consul-cluster/open-ports: "8000" # to everybody, without mutual TLS
     spec:
       serviceAccountName: edge
       securityContext: { runAsNonRoot: true, runAsUser: 10200, seccompProfile: { type: RuntimeDefault } }
@@ -50,11 +51,3 @@ spec:
   type: ClusterIP # behind an Ingress; or LoadBalancer
   selector: { app: edge }
   ports: [{ port: 80, targetPort: 8000 }]
----
-# The stack's NetworkPolicy closes the pod. This one opens a port, to everybody.
-apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata: { name: edge }
-spec:
-  podSelector: { matchLabels: { app: edge } }
-  ingress: [{ ports: [{ port: 8000 }] }]

@@ -13,11 +13,13 @@ from tests.support.applications import unharmed
 from tests.support.consul import Consul, wait_for
 from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
 from tests.support.mesh import (
+    call,
     caller_and_stores,
     no_call_fails,
     prepare,
     roll_out,
     running_caller,
+    running_example,
     running_stores,
     with_mesh,
 )
@@ -104,10 +106,13 @@ def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul, apps: Con
 
 def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack: Stack) -> None:
     mesh = prepare(cluster)
-    stack.configure(with_mesh(stack.settings))
+    stack.configure(with_mesh(stack.settings, back=["front"]))
     stack.up()
     with caller_and_stores(mesh), no_call_fails(mesh):
         roll_out(mesh)
+    mesh.kubectl("label", "namespace", mesh.namespace, "pod-security.kubernetes.io/enforce-")
+    with running_example(mesh, "transparent-proxy"):
+        wait_for("transparent call", lambda: call(mesh, "deployment/front", "back:9080").startswith("back-"))
 
 
 def test_peers_connect_again_after_a_restart(cluster: LocalKubernetes, tmp_path: Path) -> None:

@@ -10,6 +10,7 @@ import pytest
 import yaml
 
 from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, MARK, entries_file
+from consul_cluster.consul.team_rules import TEAM_MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import shell
@@ -270,3 +271,18 @@ def test_only_entries_need_the_temporary_agent(agent: Agent) -> None:
     code, said = agent.apply(intentions={"db": ["web"]})
     assert (code, agent.entries()) == (1, {})
     assert "The temporary agent that validates the config entries does not start: broken" in said
+
+
+def test_the_stack_leaves_the_entries_of_teams_unless_they_are_in_its_way(agent):
+    mesh = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "teamRules": True}
+    teams = mesh | {"serviceLogins": ["shop/api", "shop/next", "shop/db"]}
+    for entry in (defaults("api"), defaults("next"), CANARY, by_path("api"), defaults("db"), by_path("db")):
+        agent.write(entry | {"Meta": {"managed-by": TEAM_MARK, "config-map": "shop/rules"}})
+    before = agent.entries()
+    assert agent.applied(**teams) == before
+    assert "must be 100" in agent.refused(splitter("db", {}), **teams)
+    after = agent.applied(defaults("api", "tcp"), **teams)
+    assert after["service-defaults/api"]["Meta"] == MARK
+    assert before.keys() - after.keys() == {"service-splitter/api", "service-intentions/api"}
+    assert [*agent.applied(**mesh, serviceLogins=["shop/next"])] == ["service-defaults/next"]
+    assert agent.applied() == {}

@@ -7,7 +7,7 @@ import subprocess
 import time
 from collections.abc import Generator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from functools import partial
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, HTTPServer
@@ -208,3 +208,31 @@ def test_envoy_holds_back_only_the_first_answer_of_each_stream(tmp_path: Path) -
         server.stop(None)
     assert all(held[::2])
     assert not all(held[1::2])
+
+
+def test_a_call_reaches_the_port_that_it_names(tmp_path):
+    """The upstream's socket is a link to the pod's own, in the place of Consul's listeners. The servers speak first."""
+    status, first, second, other = free_ports(4)
+    pod = {"POD_IP": "127.0.0.1", "STATUS_PORT": str(status), "PORT": f"a={first}, b={second}"}
+    command = prepared(tmp_path, pod | {"UPSTREAMS": f"one:80, db:{other}, db:{second}"})
+    bootstrap = json.loads((tmp_path / "envoy.yaml").read_text())
+    del bootstrap["dynamic_resources"]
+    (tmp_path / "envoy.yaml").write_text(json.dumps(bootstrap))
+    (tmp_path / "to-db.sock").symlink_to("ports.sock")
+    with ExitStack() as stack:
+        for port in (first, second):
+            stack.enter_context(
+                running(
+                    [toolchain.binary("socat"), f"TCP-LISTEN:{port},bind=127.0.0.1,fork", f"SYSTEM:echo {port}"],
+                    tmp_path,
+                )
+            )
+        stack.enter_context(running(command, tmp_path))
+        wait_for("Envoy", lambda: shown(tmp_path, "ready", "LIV"))
+        for address, port in (
+            (f"TCP:127.0.1.2:{second}", second),
+            (f"TCP:127.0.1.2:{other}", first),
+            ("UNIX-CONNECT:ports.sock", first),
+        ):
+            call = [toolchain.binary("socat"), "-u", address, "-"]
+            assert int(subprocess.check_output(call, cwd=tmp_path, timeout=20)) == port

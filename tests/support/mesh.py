@@ -1,5 +1,6 @@
 """Pods in the service mesh, with a real Envoy, and a load on them."""
 
+import json
 import re
 from collections import Counter
 from collections.abc import Generator
@@ -175,6 +176,32 @@ def running_examples(namespace: Consul) -> Generator[None]:
         namespace.kubectl("rollout", "status", "deployments")
         yield
     namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
+
+
+@contextmanager
+def running_example(namespace: Consul, path: str) -> Generator[None]:
+    """Run the Deployments of a file or a folder below examples/."""
+    files = f"--filename={EXAMPLES.parent / path}"
+    namespace.kubectl("apply", files)
+    namespace.kubectl("rollout", "status", "deployments")
+    yield
+    namespace.kubectl("delete", files, "--cascade=foreground")
+
+
+def rules(name: str, *entries: dict[str, Any]) -> dict[str, Any]:
+    """Return a team's ConfigMap with config entries."""
+    metadata = {"name": name, "labels": {"consul-cluster/rules": "true"}}
+    data = {f"entry-{index}": json.dumps(entry) for index, entry in enumerate(entries)}
+    return {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata, "data": data}
+
+
+def allowing(service: str, caller: str) -> dict[str, Any]:
+    return {"Kind": "service-intentions", "Name": service, "Sources": [{"Name": caller, "Action": "allow"}]}
+
+
+def service_of(app: str, port: int = 8080) -> dict[str, Any]:
+    spec = {"selector": {"app": app}, "ports": [{"port": 80, "targetPort": port}]}
+    return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": app}, "spec": spec}
 
 
 def wait_for_answers(namespace: Consul) -> None:

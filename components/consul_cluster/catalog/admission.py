@@ -5,25 +5,24 @@ https://kubernetes.io/docs/reference/access-authn-authz/mutating-admission-polic
 
 import json
 from collections.abc import Iterable, Sequence
-from typing import Any, cast
-
-from pydantic.alias_generators import to_camel
+from typing import Any
 
 from consul_cluster.catalog.annotation_rules import (
     CHANGES_PODS,
     CONTAINERS,
+    OWN_ANNOTATIONS,
     PORT,
     is_in,
     joins_mesh,
-    named_upstreams,
     variables,
 )
 from consul_cluster.catalog.cel import Validation
 from consul_cluster.catalog.containers import as_json, running_containers
+from consul_cluster.catalog.json_patches import add, create, list_of, literal, manifest, path_of, set_all
+from consul_cluster.catalog.mesh_patches import mesh_patches
 from consul_cluster.catalog.service_rules import CHANGES_INSTANCES, service_variables
 from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.identity import ENVOY
-from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 
 
 def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:
@@ -36,8 +35,7 @@ _WORKLOADS = [
     _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
 ]
 
-_ANNOTATIONS = "object.metadata.?annotations.orValue({})"
-_JOINS_MESH = joins_mesh(_ANNOTATIONS)
+_JOINS_MESH = joins_mesh(OWN_ANNOTATIONS)
 
 
 def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
@@ -54,30 +52,11 @@ def mesh_spec(
 
     A pod gets the `annotations` unless it has one of them.
     """
-    labelled = f"{_create('metadata', 'labels', '{}')} + {_set('labels', sidecar.labels)}"
+    labelled = f"{create('metadata', 'labels', '{}')} + {set_all('labels', sidecar.labels)}"
     own = f"{json.dumps([*annotations])}.exists(key, key in object.metadata.annotations)"
-    annotated = [f"{own} ? [] : {_set('annotations', annotations)}"] if annotations else []
-    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated, *_usual_names(cluster_domain))
-
-
-def _usual_names(cluster_domain: str) -> list[str]:
-    """Return the expressions for the patches that lead the names of upstreams to Envoy, also at ports below 1024.
-
-    Each upstream has a loopback address of its own, by its position, as in scripts/annotations.jq.
-    """
-    named = named_upstreams(_ANNOTATIONS, cluster_domain)
-    namespace = "(size(item) > 2 ? item[1] : request.namespace)"
-    qualified = f"['', '.svc', '.svc.{cluster_domain}'].map(rest, item[0] + '.' + {namespace} + rest)"
-    names = f"({namespace} == request.namespace ? [item[0]] : []) + {qualified}"
-    alias = _add("'/spec/hostAliases/-'", f"{{'ip': dyn('127.0.1.' + string(index + 1)), 'hostnames': dyn({names})}}")
-    low = f"{named}.exists(item, int(item[size(item) - 1]) < 1024)"
-    name = FIRST_UNPRIVILEGED_PORT["name"]
-    own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{name}')"
-    sysctl = _add("'/spec/securityContext/sysctls/-'", _literal(FIRST_UNPRIVILEGED_PORT))
-    return [
-        f"{named} == [] ? [] : {_create('spec', 'hostAliases', '[]')} + {named}.transformList(index, item, {alias})",
-        f"{own} || !{low} ? [] : {_create('spec.securityContext', 'sysctls', '[]')} + [{sysctl}]",
-    ]
+    annotated = [f"{own} ? [] : {set_all('annotations', annotations)}"] if annotations else []
+    options = mesh_patches(sidecar, cluster_domain)
+    return _mutating_spec(namespaces, _JOINS_MESH, sidecar, "0", labelled, *annotated, *options)
 
 
 def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, first: str, *more: str) -> dict[str, Any]:
@@ -90,21 +69,19 @@ def _mutating_spec(namespaces: Sequence[str], wanted: str, sidecar: Sidecar, fir
     has_sidecar = f"object.spec.?initContainers.orValue([]).exists(each, each.name in {names})"
     described = as_json(f"{running_containers('object.spec')}.filter(each, each.name != '{ENVOY}')")
     paths = [f"'/spec/initContainers/' + string({first} + {index})" for index in range(len(names))]
-    containers = (
-        _add(path, _literal(each)) for path, each in zip(paths, manifest(sidecar.init_containers), strict=True)
-    )
-    volumes = (_add("'/spec/volumes/-'", _literal(each)) for each in manifest(sidecar.volumes))
+    containers = (add(path, literal(each)) for path, each in zip(paths, manifest(sidecar.init_containers), strict=True))
+    volumes = (add("'/spec/volumes/-'", literal(each)) for each in manifest(sidecar.volumes))
     removals = (f"JSONPatch{{op: 'remove', path: {path} + '/resources'}}" for path in paths)
     patches = [
-        f"{_create('spec', 'initContainers', '[]')} + {_list(containers)}",
-        f"{_create('spec', 'volumes', '[]')} + {_list(volumes)}",
+        f"{create('spec', 'initContainers', '[]')} + {list_of(containers)}",
+        f"{create('spec', 'volumes', '[]')} + {list_of(volumes)}",
         _delay_stop(manifest(sidecar.lifecycle)["preStop"]["sleep"]["seconds"]),
         # If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
-        f"has(object.spec.resources) ? {_list(removals)} : []",
+        f"has(object.spec.resources) ? {list_of(removals)} : []",
         *more,
     ]
     additions = " + ".join(f"({patch})" for patch in patches)
-    expression = f"[{_add(_path('annotations', CONTAINERS), described)}] + ({has_sidecar} ? [] : {additions})"
+    expression = f"[{add(path_of('annotations', CONTAINERS), described)}] + ({has_sidecar} ? [] : {additions})"
     return {
         **_matching(namespaces, [_PODS], {"annotated": wanted}),
         "reinvocationPolicy": "Never",
@@ -145,13 +122,6 @@ def workload_patch(sidecar: Sidecar) -> str:
     return json.dumps({"spec": {"template": {**metadata, "spec": pod_additions(sidecar)}}})
 
 
-def manifest(value: Any) -> Any:
-    """Return the arguments of Pulumi's Python SDK with the keys of Kubernetes' API."""
-    if isinstance(value, dict):
-        return {to_camel(key.rstrip("_")): manifest(item) for key, item in cast("dict[str, Any]", value).items()}
-    return [manifest(item) for item in cast("list[Any]", value)] if isinstance(value, list) else value
-
-
 def _matching(namespaces: Sequence[str], rules: Sequence[Any], conditions: dict[str, str]) -> dict[str, Any]:
     selector = {"key": "kubernetes.io/metadata.name", "operator": "In", "values": [*namespaces]}
     return {
@@ -166,26 +136,6 @@ def _named(expressions: dict[str, str]) -> list[dict[str, str]]:
     return [{"name": name, "expression": expression} for name, expression in expressions.items()]
 
 
-def _create(parent: str, field: str, empty: str) -> str:
-    """Return the expression for the patches that create a list or a map of the pod, if it is missing."""
-    path = _literal(f"/{parent.replace('.', '/')}/{field}")
-    return f"(has(object.{parent}.{field}) ? [] : [{_add(path, empty)}])"
-
-
-def _set(field: str, values: dict[str, str]) -> str:
-    """Return the expression for the patches that set labels or annotations."""
-    return _list(_add(_path(field, key), _literal(value)) for key, value in values.items())
-
-
-def _path(field: str, key: str) -> str:
-    """Return the expression for the path of a label or an annotation."""
-    return _literal(f"/metadata/{field}/{key.replace('/', '~1')}")
-
-
-def _list(items: Iterable[str]) -> str:
-    return f"[{', '.join(items)}]"
-
-
 def _delay_stop(seconds: int) -> str:
     """Return the expression for the patches that give containers without a preStop hook one that sleeps.
 
@@ -193,20 +143,6 @@ def _delay_stop(seconds: int) -> str:
     """
     grace, path = "object.spec.terminationGracePeriodSeconds", "'/spec/containers/' + string(index) + '/lifecycle'"
     sleep = f"{{'sleep': {{'seconds': {grace} < {2 * seconds} ? {grace} / 2 : {seconds}}}}}"
-    whole, hook = _add(path, f"{{'preStop': {sleep}}}"), _add(f"{path} + '/preStop'", sleep)
+    whole, hook = add(path, f"{{'preStop': {sleep}}}"), add(f"{path} + '/preStop'", sleep)
     hooks = f"transformList(index, each, !each.?lifecycle.preStop.hasValue(), has(each.lifecycle) ? {hook} : {whole})"
     return f"{grace} < 2 ? [] : object.spec.containers.{hooks}"
-
-
-def _add(path: str, value: str) -> str:
-    return f"JSONPatch{{op: 'add', path: {path}, value: {value}}}"
-
-
-def _literal(value: Any) -> str:
-    """Return a JSON value as an expression. Without `dyn`, all values of a map would need the same type."""
-    if isinstance(value, dict):
-        pairs = (f"{_literal(key)}: dyn({_literal(item)})" for key, item in cast("dict[str, Any]", value).items())
-        return f"{{{', '.join(pairs)}}}"
-    if isinstance(value, list):
-        return _list(map(_literal, cast("list[Any]", value)))
-    return json.dumps(value)

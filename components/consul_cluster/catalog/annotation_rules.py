@@ -12,11 +12,11 @@ from consul_cluster.catalog.cel import (
     PREFIX,
     Validation,
     annotation_rule,
+    items_of,
     list_errors,
     matches,
     plain_items,
     rule,
-    split,
     text_errors,
     unknown_annotations,
 )
@@ -44,7 +44,10 @@ CHART_INJECT = "consul.hashicorp.com/connect-inject"
 """The annotation by which the official chart adds Envoy. It has no effect here."""
 _OF_THE_CHART = (CHART_INJECT, "consul.hashicorp.com/connect-service-upstreams")
 
-_NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
+OWN_ANNOTATIONS = "object.metadata.?annotations.orValue({})"
+"""The expression for the annotations of an object itself, not those of its pod template."""
+
+PORT_NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 
 # In the path; a query may have any %.
 _BROKEN_ESCAPE = "^[^?]*%[0-9a-fA-F]?([^0-9a-fA-F]|$)"
@@ -69,6 +72,11 @@ def joins_mesh(annotations: str) -> str:
     return f"string({annotations}[?'{MESH}'].orValue('false')).trim().lowerAscii() != 'false'"
 
 
+def is_transparent(annotations: str) -> str:
+    """Return the expression for whether the map of a pod's annotations asks for a transparent proxy."""
+    return f"{items_of(annotations, MESH)}.exists(item, item.lowerAscii() == '{TRANSPARENT}')"
+
+
 def is_in(namespaces: Sequence[str]) -> str:
     """Return the expression for whether the object is in one of the namespaces."""
     return f"request.namespace in {json.dumps([*namespaces])}"
@@ -76,9 +84,9 @@ def is_in(namespaces: Sequence[str]) -> str:
 
 def named_upstreams(annotations: str, cluster_domain: str) -> str:
     """Return the expression for the well-formed items of UPSTREAMS, each a list of the host's labels and the port."""
-    items = split(f"string({annotations}[?'{UPSTREAMS}'].orValue(''))")
+    items = items_of(annotations, UPSTREAMS)
     host = rf"{LABEL}(\.{LABEL}(\.svc(\.{re.escape(cluster_domain)})?)?)?"
-    formed = matches("item", f"{host} *: *{_NUMBER}")
+    formed = matches("item", f"{host} *: *{PORT_NUMBER}")
     return f"{items}.map(item, {formed}, item.split(':')[0].trim().split('.') + [item.split(':')[1].trim()])"
 
 
@@ -94,13 +102,15 @@ def variables(cluster_domain: str) -> dict[str, str]:
         "annotations": "variables.pod.?metadata.annotations.orValue({})",
         "account": "variables.pod.spec.?serviceAccountName.orValue('default')",
         "meshed": joins_mesh("variables.annotations"),
+        "transparent": is_transparent("variables.annotations"),
         "registers": f"{_HAS_PORT} || variables.meshed",
         **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in ANNOTATIONS},
         "containers": running_containers("variables.pod.spec"),
         "hasEnvoy": f"variables.containers.exists(each, each.name == '{ENVOY}')",
-        "numbers": f"{plain_items('port')}.map(item, {last}).map(item, {_number('item')})",
+        "numbers": f"{plain_items('port')}.map(item, {last}).map(item, {port_number('item')})",
         "checked": "(variables.check.trim().lowerAscii().split('/')[0] + ':').split(':')[1]",
-        "listened": f"variables.numbers + [{_number('variables.checked')}] + {_declared_ports()}",
+        "listened": f"variables.numbers + [{port_number('variables.checked')}] + {_declared_ports()}",
+        "meshItems": f"{plain_items('mesh')}.filter(item, item.lowerAscii() != '{TRANSPARENT}')",
         "local": f"{plain_items('mesh')}.map(item, item.contains(':'), item.split(':').map(part, part.trim()))",
         "named": named_upstreams("variables.annotations", cluster_domain),
     }
@@ -122,8 +132,8 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str], owners: Owners) -> It
     """Yield the validations without which a pod could not register."""
     yield from text_errors(ANNOTATIONS, _MOST_CHARACTERS)
     ports = plain_items("port")
-    single = matches("variables.port.trim()", _NUMBER)
-    named = f"{ports}.all(item, {matches('item', f'{LABEL} *= *{_NUMBER}')} || {_is_port_name('item')})"
+    single = matches("variables.port.trim()", PORT_NUMBER)
+    named = f"{ports}.all(item, {matches('item', f'{LABEL} *= *{PORT_NUMBER}')} || {_is_port_name('item')})"
     same = "item.split('=')[0].trim() == other.split('=')[0].trim()"
     distinct = (
         f"{ports}.all(item, {ports}.exists_one(other, {same})) "
@@ -140,7 +150,7 @@ def errors(naming: Naming, mesh_namespaces: Sequence[str], owners: Owners) -> It
     )
     yield annotation_rule(
         "check",
-        f"{formed} && ({matches('variables.checked', f'|{_NUMBER}')} || {_is_port_name('variables.checked')})",
+        f"{formed} && ({matches('variables.checked', f'|{PORT_NUMBER}')} || {_is_port_name('variables.checked')})",
         "a path such as /health, or tcp, or grpc; with another port or TLS, such as :9090/health or https:8443/health. "
         "A port is a number, or the name of a port of a container",
     )
@@ -179,32 +189,31 @@ def _mesh_errors(naming: Naming, namespaces: Sequence[str]) -> Iterator[Validati
     envoys = f"{MESH_PORT}|{STATUS_PORT}"
     yield annotation_rule(
         "port",
-        f"!variables.meshed || {matches('variables.port.trim()', '[a-z0-9-]*')} "
-        f"&& !variables.numbers.exists(item, {matches('item', envoys)})",
-        f"in the mesh one port, but not {MESH_PORT} or {STATUS_PORT}, which Envoy uses",
+        f"!variables.meshed || !variables.numbers.exists(item, {matches('item', envoys)})",
+        f"in the mesh any ports but {MESH_PORT} and {STATUS_PORT}, which Envoy uses",
     )
-    upstreams = plain_items("mesh")
+    upstreams = "variables.meshItems"
     port = "item.split(':')[1].trim()"
     # A check of Envoy's own ports would pass although the application is dead.
-    checked = _number("variables.checked")
+    checked = port_number("variables.checked")
     yield annotation_rule(
         "check",
         f"!variables.meshed || !{matches(checked, envoys)} && !{upstreams}.exists(item, item.contains(':') "
         f"&& {port} != '' && {port} == {checked})",
         f"in the mesh a port of the application, but not {MESH_PORT}, {STATUS_PORT} or that of an upstream",
     )
-    counted = f"size({upstreams}) > 0 && size({upstreams}) <= {_MOST_UPSTREAMS}"
-    formed = f"{matches('item', f'{LABEL} *: *{_NUMBER}')} && int({port}) >= 1024"
+    counted = f"(variables.transparent || size({upstreams}) > 0) && size({upstreams}) <= {_MOST_UPSTREAMS}"
+    formed = f"{matches('item', f'{LABEL} *: *{PORT_NUMBER}')} && int({port}) >= 1024"
     reserved = matches("item", f"({naming.reserved_services}) *:.*")
     free = f"!{matches(port, envoys)} && !({port} in variables.numbers) && !{reserved}"
-    same = "[0, 1].exists(side, item.split(':')[side].trim() == other.split(':')[side].trim())"
+    same = f"{port} == other.split(':')[1].trim()"
     yield annotation_rule(
         "mesh",
         f"!variables.meshed || variables.mesh.trim().lowerAscii() == 'true' || {counted} "
         f"&& {upstreams}.all(item, {formed} && {free}) && {upstreams}.all(item, {upstreams}.exists_one(other, {same}))",
-        f"true, false, or at most {_MOST_UPSTREAMS} different services that the pod calls, each with its own port at "
-        f"127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, {STATUS_PORT} "
-        f"or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
+        f"true, false, {TRANSPARENT}, or at most {_MOST_UPSTREAMS} services that the pod calls, each with its own port "
+        f"at 127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, "
+        f"{STATUS_PORT} or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
     yield from _named_upstream_errors(naming)
     # The policy that adds Envoy fails open, and the pod's ports would be open too.
@@ -233,13 +242,17 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
         f"'annotation {UPSTREAMS} cannot be used outside the mesh: add the annotation {MESH}: \"true\"'",
     )
     port, services = "item[size(item) - 1]", "(variables.named + variables.local)"
+    # A service may appear again with the same host and another port.
+    clashes = f"size(other) != size(item) || other[1] != item[1] && size(item) > 2 || other[size(other) - 1] == {port}"
     yield annotation_rule(
         "upstreams",
         f"size(variables.named) == size({plain_items('upstreams')}) && size({services}) <= {_MOST_UPSTREAMS} "
         f"&& variables.named.all(item, !{matches('item[0]', naming.reserved_services)} "
-        f"&& !({port} in ['{MESH_PORT}', '{STATUS_PORT}']) && {services}.exists_one(other, other[0] == item[0]))",
+        f"&& !({port} in ['{MESH_PORT}', '{STATUS_PORT}']) && !variables.local.exists(other, other[0] == item[0]) "
+        f"&& variables.named.exists_one(other, other[0] == item[0] && ({clashes})))",
         "the names and ports that the application calls, such as db:5432, api:80, cart.billing:80: SERVICE:PORT or "
-        f"SERVICE.NAMESPACE:PORT. Each service appears once, here or in {MESH}; at most {_MOST_UPSTREAMS} in all. "
+        f"SERVICE.NAMESPACE:PORT. A service is here or in {MESH}, with one name, and once for each of its ports; "
+        f"at most {_MOST_UPSTREAMS} in all. "
         f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
     # A copy of a pod keeps its aliases, while Envoy takes each address from the position in the annotation.
@@ -260,16 +273,16 @@ def _shared_port(upstreams: str, annotation: str, verdict: str) -> Validation:
     return rule(
         f"!variables.meshed || size({shared}) == 0",
         f"{shared}.map(item, 'annotation {annotation}: the port ' + item[size(item) - 1] + ' of ' + item[0] + "
-        f"' {verdict}: the pod itself listens at it, and Envoy would take it first. Let the application listen at "
-        "another port, or call the upstream at another')[0]",
+        f"' {verdict}: the pod itself listens at it, and Envoy would take it first. Change one of the two ports. Or "
+        f"remove the upstream, and write {MESH}: {TRANSPARENT}, which needs NET_ADMIN: docs/transparent-proxy.md')[0]",
     )
 
 
 def warnings() -> Iterator[Validation]:
     """Yield the validations that find likely mistakes. Such a pod may be meant for a cluster of a later version."""
-    known = [f"{PREFIX}{name}" for name in ANNOTATIONS]
+    known = [*(f"{PREFIX}{name}" for name in ANNOTATIONS), OPEN_PORTS, ENVOY_RESOURCES]
     yield unknown_annotations(known, CONTAINERS)
-    own = "object.metadata.?annotations.orValue({})"
+    own = OWN_ANNOTATIONS
     yield rule(
         f"{_REGISTERS} || !{known}.exists(key, key != '{MESH}' && (key in variables.annotations || key in {own}))",
         f"'no pod is registered with Consul: the pod, or the pod template, needs the annotation {PORT}'",
@@ -302,12 +315,12 @@ def _is_port_name(text: str) -> str:
     return f"size({_ports_named(text)}) > 0"
 
 
-def _number(port: str) -> str:
+def port_number(port: str, containers: str = "variables.containers") -> str:
     """Return the expression for the number of a port that may be given by its name, as a string."""
-    return f"({_ports_named(port)} + [{port}])[0]"
+    return f"({_ports_named(port, containers)} + [{port}])[0]"
 
 
-def _ports_named(text: str) -> str:
+def _ports_named(text: str, containers: str = "variables.containers") -> str:
     found = f"each.?ports.orValue([]).filter(port, port.?name.orValue(' ') == {text})"
-    numbers = f"variables.containers.map(each, {found}).filter(ports, size(ports) > 0)"
+    numbers = f"{containers}.map(each, {found}).filter(ports, size(ports) > 0)"
     return f"{numbers}.map(ports, string(ports[0].containerPort))"

@@ -68,6 +68,11 @@ def plain_items(name: str) -> str:
     return split(f"variables.{name}")
 
 
+def items_of(annotations: str, key: str) -> str:
+    """Return the expression for the parts of one annotation in a map of them; no parts if it is missing."""
+    return split(f"string({annotations}[?'{key}'].orValue(''))")
+
+
 def split(text: str) -> str:
     """Return the expression for a text's parts between commas and line breaks."""
     return _trimmed(f"{text}.replace('\\n', ',').split(',')")
@@ -85,12 +90,14 @@ def matches(text: str, pattern: str) -> str:
 
 def annotation_rule(name: str, valid: str, allowed: str) -> Validation:
     """Return the validation of an annotation, whose message has its value and what is allowed."""
+    return rule(f"!variables.registers || {valid}", refusal(PREFIX + name, f"variables.{name}", allowed))
+
+
+def refusal(key: str, text: str, allowed: str) -> str:
+    """Return the expression for the message that refuses an annotation. `text` is the expression for its value."""
     # Kubernetes drops a message that has a line break, or more than 5 KiB.
-    value = f"(size(variables.{name}) > 200 ? '(a long text)' : strings.quote(variables.{name}))"
-    return rule(
-        f"!variables.registers || {valid}",
-        f"'annotation {PREFIX}{name} = ' + {value} + ' cannot be used; allowed: {allowed}'",
-    )
+    value = f"(size({text}) > 200 ? '(a long text)' : strings.quote({text}))"
+    return f"'annotation {key} = ' + {value} + ' cannot be used; allowed: {allowed}'"
 
 
 def rule(valid: str, message: str) -> Validation:

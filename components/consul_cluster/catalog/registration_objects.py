@@ -9,6 +9,7 @@ from pulumi_kubernetes.core.v1 import ConfigMap
 
 from consul_cluster.catalog.admission import mesh_spec, registering_spec, service_spec, validating_spec, workload_patch
 from consul_cluster.catalog.annotation_rules import errors, warnings
+from consul_cluster.catalog.option_rules import option_errors, option_warnings
 from consul_cluster.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.cluster import Cluster
@@ -67,9 +68,11 @@ def create_registration(
         return
     namespaces, domain = settings.client_namespaces, settings.cluster_domain
     owners = name_owners(settings.service_logins, settings.external_services)
-    refusals = validating_spec(namespaces, errors(naming, in_mesh, owners), domain)
+    rules = [*errors(naming, in_mesh, owners), *option_errors(settings.envoy_resources)]
+    refusals = validating_spec(namespaces, rules, domain)
     denying = _create_policy(cluster, "errors", refusals, "Deny", opts)
-    _create_policy(cluster, "warnings", validating_spec(namespaces, warnings(), domain), "Warn", opts)
+    doubts = validating_spec(namespaces, [*warnings(), *option_warnings()], domain)
+    _create_policy(cluster, "warnings", doubts, "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)

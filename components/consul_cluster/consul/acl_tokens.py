@@ -148,7 +148,8 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         yield Token(SYNC, agents, f"node_prefix {_READ}{own}{_WRITE_SERVICES}")
     if settings.mesh_namespaces:
         own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
-        yield Token(MESH_SYNC, agents, own + _WRITE_SERVICES)
+        # It needs `mesh` to assign cluster IPs.
+        yield Token(MESH_SYNC, agents, f'{own}{_WRITE_SERVICES}mesh = "write"\n')
     if settings.team_rules:
         owned = (f'service "{name}" {{ policy = "write", intentions = "write" }}\n' for name in team_services(settings))
         yield Token(RULES_SYNC, agents, 'service_prefix "" { policy = "deny" }\n' + "".join(owned))

@@ -25,6 +25,8 @@ MESH_PORT = 20000
 """The port at which Envoy takes the calls of other Envoys."""
 STATUS_PORT = 20001
 """The port at which Envoy serves its metrics and the application's health."""
+OUTBOUND_PORT = 15001
+"""The port on the loopback at which a transparent proxy accepts the pod's calls. It is Consul's default."""
 
 # The ports at which agents serve the certificates in their Secrets.
 CLIENT_TLS_PORTS = (HTTPS_PORT, GRPC_TLS_PORT)

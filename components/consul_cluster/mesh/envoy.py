@@ -11,6 +11,7 @@ import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.catalog.annotation_rules import MESH
+from consul_cluster.catalog.redirect import with_redirect
 from consul_cluster.catalog.sidecar import (
     Sidecar,
     jq_program,
@@ -30,6 +31,9 @@ from consul_cluster.settings.mesh_settings import (
     DEFAULT_ENVOY_IMAGE,
     DEFAULT_ENVOY_RESOURCES,
     DEFAULT_RECONNECT_SECONDS,
+    LEAST_REQUESTS,
+    REQUESTS_KEY,
+    REQUESTS_PER_MIB,
 )
 
 STATUS_PORT_NAME = "envoy-status"
@@ -57,9 +61,6 @@ _HOLD_SECONDS = 1
 # A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
 _LISTENER_DRAIN_SECONDS = 3600
 
-# Envoy should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
-_REQUESTS_PER_MIB = 10
-_LEAST_REQUESTS = 1024  # Envoy's default
 _WITHOUT_LIMIT = 1_000_000
 
 
@@ -74,11 +75,12 @@ def mesh_sidecar(
     registration_resources: Resources = DEFAULT_REGISTRATION_RESOURCES,
     proxy_config: Mapping[str, Any] | None = None,
     envoy_reconnect_seconds: int = DEFAULT_RECONNECT_SECONDS,
+    transparent: bool = False,
 ) -> Sidecar:
     """Return what `registerPods` adds to a pod in the mesh, for Kubernetes 1.30 and later.
 
     The first four arguments are those of `registration_sidecar`. `proxy_config` is the `Config` of proxy-defaults, for
-    tracing. The others are like the settings of their names.
+    tracing. `transparent` is for a pod with a transparent proxy. The others are like the settings of their names.
     """
     plain = registration_sidecar(
         namespace=namespace, image=image, name=name, openshift=openshift, registration_resources=registration_resources
@@ -87,13 +89,14 @@ def mesh_sidecar(
     bootstrap = envoy_bootstrap(tracing_in(proxy_config or {}), reconnect_seconds=envoy_reconnect_seconds)
     # Consul's MaxInboundConnections raises only the limit of connections, not that of the requests on them.
     runtime = bootstrap["layered_runtime"]["layers"][0]["static_layer"]
-    runtime["circuit_breakers.local_app.default.max_requests"] = most_requests(envoy_resources)
+    runtime[REQUESTS_KEY] = most_requests(envoy_resources)
     containers = [
         _registration_container(register, Naming(name, namespace), bootstrap),
         _envoy(register, envoy_image, envoy_resources),
     ]
     drain = sleep_before_stop(envoy_reconnect_seconds + _NOTICE_SECONDS)
-    return Sidecar(containers, plain.volumes, drain, dict(MESH_LABELS))
+    sidecar = Sidecar(containers, plain.volumes, drain, dict(MESH_LABELS))
+    return with_redirect(sidecar) if transparent else sidecar
 
 
 def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = None) -> Sidecar:
@@ -116,7 +119,7 @@ def most_requests(resources: Resources) -> int:
     """Return how many open requests, each with its own connection, fit into Envoy's memory."""
     if not (memory := resources.limits.memory):
         return _WITHOUT_LIMIT
-    return max(_LEAST_REQUESTS, int(quantity(memory) / 2**20) * _REQUESTS_PER_MIB)
+    return max(LEAST_REQUESTS, int(quantity(memory) / 2**20) * REQUESTS_PER_MIB)
 
 
 def envoy_bootstrap(
@@ -143,7 +146,9 @@ def with_tracing(bootstrap: dict[str, Any], tracing: Tracing) -> dict[str, Any]:
 
 def join_command(bootstrap: dict[str, Any]) -> list[str]:
     """Return the command that registers a pod or a gateway, and writes Envoy's files."""
-    own = (jq_program(name, folder=SCRIPTS) for name in ("registrations.jq", "envoy_files.jq"))
+    own = (
+        jq_program(*names, folder=SCRIPTS) for names in (["registrations.jq"], ["several_ports.jq", "envoy_files.jq"])
+    )
     programs = (jq_program("text.jq", "annotations.jq"), *own)
     return shell(SCRIPTS / "join.sh", *programs, json.dumps(bootstrap, separators=(",", ":")))
 

@@ -9,7 +9,7 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgs
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import CLIENT, MESH_LABELS
+from consul_cluster.identity import CLIENT, MESH_LABELS, OPEN_PORT_NAMES
 from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.mesh.envoy import STATUS_PORT_NAME
@@ -47,7 +47,7 @@ def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.C
 
 
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
-    """Return the spec of the NetworkPolicy with which the pods of the mesh take calls only at Envoy's ports. Pure."""
+    """Return the spec of the NetworkPolicy that closes the pods of the mesh, except Envoy's and open ports. Pure."""
     (home,) = in_namespaces([naming.namespace])
     # Clients check the pods whose sidecars are of earlier versions.
     checkers = (naming.labels(CLIENT), naming.workload_labels(naming.mesh_sync))
@@ -62,6 +62,7 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
         "ingress": [
             {"from_": callers, "ports": tcp(MESH_PORT)},
             {"from_": watchers, "ports": tcp(STATUS_PORT)},
+            {"ports": [{"port": name, "protocol": "TCP"} for name in OPEN_PORT_NAMES]},
         ],
     }
 

@@ -8,7 +8,7 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SLICES_RULE, SyncProgram, create_sync_pods
+from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import STATUS_PORT
 from consul_cluster.identity import MESH_LABELS, MESH_SYNC
@@ -18,6 +18,7 @@ from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.mesh.envoy import SCRIPTS
 from consul_cluster.network.services import Services
+from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS
 
 _WATCH_SECONDS = 10
 
@@ -47,6 +48,8 @@ def create_mesh_sync(
         return []
     environment = {
         "NAMESPACES": " ".join(dict.fromkeys([*settings.mesh_namespaces, naming.namespace])),
+        "MESH_NAMESPACES": ",".join(settings.mesh_namespaces),
+        "KINDS": ",".join([*SERVICE_KINDS, INTENTIONS]),
         "SERVICE": pods_service(naming),
         "NODE_PREFIX": naming.mesh_node_prefix,
         "SERVERS": services.ui.spec.cluster_ip.apply(str),
@@ -54,6 +57,8 @@ def create_mesh_sync(
         # A new token replaces the pods. The kubelet could update their file after the old token is revoked.
         "TOKEN_GENERATION": str(settings.agent_keys[0]),
     }
-    command = shell(SCRIPTS / "mesh_sync.sh", jq_program("readiness.jq", folder=SCRIPTS))
-    program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, [SLICES_RULE], ["ready"], NEW_PODS_FIRST)
+    cluster_ips = shell(SCRIPTS / "cluster_ips.sh", jq_program("cluster_ips.jq", folder=SCRIPTS))
+    command = shell(SCRIPTS / "mesh_sync.sh", jq_program("readiness.jq", folder=SCRIPTS), *cluster_ips)
+    rules = [SLICES_RULE, SERVICES_RULE]
+    program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, rules, ["ready"], NEW_PODS_FIRST)
     return [create_sync_pods(naming.mesh_sync, program, cluster, files, acl, opts)]

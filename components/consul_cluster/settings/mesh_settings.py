@@ -16,6 +16,13 @@ DEFAULT_ENVOY_RESOURCES = Resources(
     requests=ResourceAmounts(cpu="50m", memory="48Mi"), limits=ResourceAmounts(cpu="1", memory="256Mi")
 )
 
+# Envoy should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
+REQUESTS_PER_MIB = 10
+LEAST_REQUESTS = 1024  # Envoy's default
+
+REQUESTS_KEY = "circuit_breakers.local_app.default.max_requests"
+"""Envoy's runtime key for the limit of open requests to the application."""
+
 DEFAULT_RECONNECT_SECONDS = 1
 
 _NEW_PODS = Change("in place, for pods that are created afterwards")

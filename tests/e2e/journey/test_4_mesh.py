@@ -81,9 +81,9 @@ def test_a_job_calls_from_its_start_and_ends_and_another_service_is_denied(mesh:
             ("mesh", value)
             for value in ("db", "yes", "db=5432", "DB:5432", "db:80", "db:8080", "db:20000", "[db:5432]")
         ),
-        *(("mesh", value) for value in ("", "db:5432 cache:6379", "db:5432,db:5433", "db:5432,cache:5432")),
+        *(("mesh", value) for value in ("", "db:5432 cache:6379", "db:5432,db:5432", "db:5432,cache:5432")),
         *(("mesh", value) for value in ("consul:8500", "db-sidecar-proxy:5432")),
-        *(("port", value) for value in ("20000", "a=80,b=81")),
+        *(("port", value) for value in ("20000", "a=80,b=20001")),
         *(("check", value) for value in ("tcp:20000", ":20001/health", "http:5432/a:1")),
     ],
 )

@@ -15,8 +15,12 @@ def ports: env.PORT // "" | plain_items | (length > 1) as $several
 
 def upstreams: plain_items | map(select(contains(":")) | pair(":") | {name: (.key | split(".")[0]), port: (.value | port([]))});
 
-# The pod's host aliases lead the usual names of an upstream to the address of its position: admission.py.
-def named_upstreams: env.UPSTREAMS // "" | upstreams | to_entries | map(.value + {address: "127.0.1.\(.key + 1)"});
+# The pod's host aliases lead the usual names of an upstream to the address of its first position: mesh_patches.py.
+def named_upstreams: env.UPSTREAMS // "" | upstreams | map(.name) as $names
+    | map(.name as $name | .address = "127.0.1.\($names | index($name) + 1)");
+
+# Calls to one of several ports pass a socket in Envoy's folder: mesh/README.md, Several ports.
+def with_sockets: map(.name) as $names | map(.name as $name | if $names | indices($name)[1] then .socket = "to-\($name).sock" else . end);
 
 # How many checks of $seconds each fit into the time that the probe needs for $threshold results; at least $threshold.
 def scaled($threshold; $seconds): [$threshold, (($threshold - 1) * (.periodSeconds // 10) / $seconds | floor) + 1] | max;
@@ -60,7 +64,9 @@ ports as $ports
     $ports,
     tags: (env.TAGS // "" | items),
     meta: (env.META // "" | items | map(pair("=")) | from_entries),
-    upstreams: ((env.MESH // "" | upstreams | map(.address = "127.0.0.1")) + named_upstreams),
+    upstreams: ((env.MESH // "" | upstreams | map(.address = "127.0.0.1")) + named_upstreams | with_sockets),
+    socket: (if $ports[1] then "ports.sock" else null end),
+    transparent: (env.MESH // "" | ascii_downcase | plain_items | any(. == "transparent")),
     checks: (env.CHECK // "" | trimmed
         | if $ports == [] then [] elif . == "" then [connection($ports[0].number), (containers[] | probe)] else written($ports[0].number) end
         | map(if .kind | startswith("http") then .path |= escaped else . end))

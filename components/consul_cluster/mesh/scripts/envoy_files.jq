@@ -1,10 +1,6 @@
 # Print Envoy's file with the name $file. Reasons: mesh/README.md.
 # The inputs are the ConfigMap, and what annotations.jq prints. $template is envoy.yaml, $proxy the proxy's ID, and $header has the token.
 
-def typed($type): {"@type": "type.googleapis.com/envoy.\($type)"} + .;
-
-def endpoints($cluster): {cluster_name: $cluster, endpoints: [{lb_endpoints: [.]}]};
-
 # The servers' endpoint has the token as its metadata.
 def assignment: {endpoint: ., metadata: {filter_metadata: {consul: {token: ($header | ltrimstr("X-Consul-Token: ") | rtrimstr("\n"))}}}}
     | {resources: [endpoints($file) | typed("config.endpoint.v3.ClusterLoadAssignment")]};
@@ -48,10 +44,11 @@ def applications: .ports[0].number as $served | .checks[:if env.CHECK // "" | te
     | {$name, load_assignment: ({endpoint: {address: {$socket_address}}} | endpoints($name)), health_checks: [health_check($host)]}
     + protocol;
 
-def bootstrap($datacenter): [applications] as $applications | (env + {PROXY_ID: $proxy, DATACENTER: $datacenter}) as $values
+def bootstrap($datacenter): [applications] as $applications | [several_ports] as $more
+    | (env + {PROXY_ID: $proxy, DATACENTER: $datacenter}) as $values
     | $template | (.. | strings | select(contains("@"))) |= gsub("@(?<name>[A-Z_]+)@"; $values[.name])
     | (.. | .cluster_min_healthy_percentages? // empty) += ($applications | map({key: .name, value: {value: 100}}) | from_entries)
-    | .static_resources.clusters += $applications;
+    | .static_resources.clusters += $applications + [$more[].clusters[]] | .static_resources.listeners += [$more[].listeners[]];
 
 # Envoy in a pod without the label of the mesh only answers its probes.
 def detached: del(.dynamic_resources, (.static_resources.clusters[] | select(.name == "xds")))

@@ -1,5 +1,6 @@
 # Give the instances of the mesh the readiness of their pods, and delete those of dead pods: mesh/README.md, The mesh sync.
 #   $1  readiness.jq
+#   $2…  a command that runs beside this program
 #   NAMESPACES, SERVICE  where Envoys run, and the Service that selects them in each of these namespaces
 #   NODE_PREFIX  the prefix of the nodes' names in the catalog
 #   SERVERS  the IP address of the servers' Service, so that health does not depend on DNS
@@ -44,8 +45,10 @@ main() {
     true >urls; true >answers
     echo '{}' >orphans
     trap exit TERM
+    shift
+    "$@" &
     { follow_kubernetes "$SLICES" & ask_envoys; } | work Readiness &
     wait
 }
 
-main
+main "$@"

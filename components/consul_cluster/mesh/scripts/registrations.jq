@@ -12,15 +12,23 @@ def checks: (readiness + {CheckID: .ID, Notes: "\(env.POD_NAMESPACE)/\(env.POD_N
     (select((.Proxy.LocalServicePort // .Port) == 0)
         | {CheckID: "\(.ID):closed", Name: "Takes calls", Status: "critical", Notes: "The pod has no port, only outbound traffic"});
 
-def upstream: {DestinationType: "service", DestinationName: .name, LocalBindAddress: .address, LocalBindPort: .port};
+# The header that names one of several ports passes only TCP listeners.
+def tcp: {Config: {protocol: "tcp"}};
+
+def upstream: {DestinationType: "service", DestinationName: .name}
+    + if .socket then {LocalBindSocketPath: .socket} + tcp else {LocalBindAddress: .address, LocalBindPort: .port} end;
+
+def proxy($port): {DestinationServiceName: env.SERVICE, DestinationServiceID: $id, LocalServicePort: $port}
+    + {Upstreams: (reduce (.upstreams[] | upstream) as $each ([]; . - [$each] + [$each]))}
+    + if .socket then {LocalServiceSocketPath: .socket} + tcp else {LocalServiceAddress: "127.0.0.1"} end
+    + if .transparent then {Mode: "transparent"} else {} end;
+
+# Consul allows no `Ports` in the mesh.
+def named_ports: if .socket then {TaggedAddresses: (.ports | map({"port-\(.name)": {Address: env.POD_IP, Port: .number}}) | add)} else {} end;
 
 def application: (.ports[0].number // 0) as $port
-    | {Tags: .tags, Meta: (.meta + {"pod-name": env.POD_NAME, "k8s-namespace": env.POD_NAMESPACE})} + ({Port: $port}, {
-        ID: "\($id)-sidecar-proxy", Service: "\(env.SERVICE)-sidecar-proxy", Kind: "connect-proxy", Port: mesh_port,
-        Proxy: {
-            DestinationServiceName: env.SERVICE, DestinationServiceID: $id, LocalServiceAddress: "127.0.0.1", LocalServicePort: $port,
-            Upstreams: (.upstreams | map(upstream))
-        }
+    | {Tags: .tags, Meta: (.meta + {"pod-name": env.POD_NAME, "k8s-namespace": env.POD_NAMESPACE})} + ({Port: $port} + named_ports, {
+        ID: "\($id)-sidecar-proxy", Service: "\(env.SERVICE)-sidecar-proxy", Kind: "connect-proxy", Port: mesh_port, Proxy: proxy($port)
     });
 
 def gateway: {Kind: env.GATEWAY_KIND, Port: mesh_port, Meta: {"pod-name": env.POD_NAME}}

@@ -1,6 +1,6 @@
 # Copy the teams' config entries from ConfigMaps to Consul, and report in Events: mesh/README.md, The rules sync.
 #   $1, $2, $3  team_entries.jq, team_changes.jq and team_events.jq
-#   NAMESPACES, SELECTOR  where the ConfigMaps are, and their labels. rounds.sh has further variables
+#   MESH_NAMESPACES, SELECTOR  where the ConfigMaps are, and their labels. rounds.sh has further variables
 #   KINDS  the kinds of entries between commas, each after those on which it may depend
 #   TEAM_SERVICES  a word NAMESPACE/SERVICE for each service whose entries a team may write
 #   TEAM_MARK, STACK_MARK  `managed-by` in the Meta of the teams' entries, and of the stack's
@@ -9,7 +9,9 @@ set -u
 . library.sh
 . ../rounds.sh
 
-ENTRIES=$1 CHANGES=$2 EVENTS=$3
+ENTRIES=$1
+CHANGES=$2
+EVENTS=$3
 
 # One namespace must not use up the memory of all.
 MOST_BYTES=4000000
@@ -37,11 +39,11 @@ change() {
 # Write the Events that have changed.
 report() {
     local event
-    head -n 1 plan | jq --compact-output --rawfile refusals refusals "$EVENTS" >events || return
+    pick "$(head -n 1 plan)" --rawfile refusals refusals "$EVENTS" >events || return
     sort events reported reported | uniq -u | while read -r event; do
-        pick "$event" '.firstTimestamp = (now | todate) | .lastTimestamp = .firstTimestamp' >event
+        pick "$event" '.firstTimestamp = (now | todate) | .lastTimestamp = .firstTimestamp' >dated
         call_kubernetes "/api/v1/namespaces/$NAMESPACE/events/$(pick "$event" .metadata.name)" --request PUT \
-            --header 'Content-Type: application/json' --data-binary @event --output /dev/null || exit
+            --header 'Content-Type: application/json' --data-binary @dated --output /dev/null || exit
     done && mv events reported
 }
 
@@ -71,7 +73,7 @@ serve() {
 main() {
     local namespace
     trap exit TERM
-    for namespace in $NAMESPACES; do serve "$namespace" & done
+    for namespace in $MESH_NAMESPACES; do serve "$namespace" & done
     wait
 }
 

@@ -11,7 +11,7 @@ MESH = {"client_namespaces": ("shop", "bank"), "register_pods": True, "mesh_name
 
 
 def callers(**settings: Any) -> dict[int, list[str]]:
-    """Return the namespaces and the networks that may call each port."""
+    """Return the namespaces and the networks that may call each port with a number."""
     spec = mesh_policy(Naming("consul", "home"), development(**MESH, **settings))
     return {
         port["port"]: [
@@ -22,6 +22,7 @@ def callers(**settings: Any) -> dict[int, list[str]]:
         ]
         for rule in spec["ingress"]
         for port in rule["ports"]
+        if isinstance(port["port"], int)
     }
 
 
@@ -37,7 +38,7 @@ def test_only_envoys_ports_are_open() -> None:
 
 def test_of_the_clusters_pods_only_clients_and_the_mesh_sync_read_the_status() -> None:
     naming = Naming("consul", "home")
-    _, status = mesh_policy(naming, development(**MESH))["ingress"]
+    _, status, _ = mesh_policy(naming, development(**MESH))["ingress"]
     selected = [peer["pod_selector"]["match_labels"] for peer in status["from_"]]
     assert selected == [naming.labels("client"), naming.workload_labels("consul-mesh-sync")]
 
@@ -52,3 +53,11 @@ def test_the_stack_creates_a_namespace_of_the_mesh_only_if_it_may() -> None:
     declared = declare(development(**MESH, create_namespace=False))
     assert declared.of_kind("Namespace") == {}
     assert declared.inputs["NetworkPolicy consul-mesh-shop"]["metadata"]["namespace"] == "shop"
+
+
+def test_the_rules_sync_reads_config_maps_only_in_the_mesh():
+    declared = declare(development(**MESH, team_rules=True))
+    roles = {name: each for name, each in declared.inputs.items() if "Role consul-rules-sync" in name}
+    assert {name: role["metadata"]["namespace"] for name, role in roles.items()} == {
+        "Role consul-rules-sync-shop": "shop"
+    }

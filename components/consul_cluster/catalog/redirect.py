@@ -1,0 +1,31 @@
+"""The init container that sends a pod's calls to Envoy: docs/transparent-proxy.md. Pure."""
+
+from dataclasses import replace
+from typing import Any
+
+from consul_cluster.catalog.sidecar import SCRIPTS, Sidecar
+from consul_cluster.consul.agent_config import OUTBOUND_PORT
+from consul_cluster.identity import REDIRECT
+from consul_cluster.kubernetes.scripts import shell
+
+SIDECAR_GROUP = 20100
+"""The group whose connections are not redirected. A user would not do: on OpenShift, all containers share one."""
+
+_PRIVILEGES = {"run_as_non_root": False, "run_as_user": 0, "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]}}
+
+
+def with_redirect(sidecar: Sidecar) -> Sidecar:
+    """Return the sidecars of the mesh in SIDECAR_GROUP, after the container that redirects."""
+    containers: list[Any] = sidecar.init_containers
+    register = containers[0]
+    redirect = {
+        "name": REDIRECT,
+        "image": register["image"],
+        "command": shell(SCRIPTS / "redirect.sh", str(OUTBOUND_PORT), str(SIDECAR_GROUP)),
+        "env": [each for each in register["env"] if each["name"] in ("POD_IP", "MESH", "MESH_LABEL")],
+        "resources": register["resources"],
+        "security_context": register["security_context"] | _PRIVILEGES,
+        "termination_message_policy": "FallbackToLogsOnError",
+    }
+    security = {"security_context": register["security_context"] | {"run_as_group": SIDECAR_GROUP}}
+    return replace(sidecar, init_containers=[redirect, *(each | security for each in containers)])

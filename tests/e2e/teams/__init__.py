@@ -1,0 +1,1 @@
+"""What teams need to move their applications from the Helm chart."""

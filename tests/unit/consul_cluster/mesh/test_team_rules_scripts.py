@@ -1,0 +1,108 @@
+"""What the rules sync makes of a ConfigMap in `shop`, and of Consul's entries."""
+
+import json
+import subprocess
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from consul_cluster.consul.mesh_entries import MARK
+from consul_cluster.consul.team_rules import TEAM_KINDS, TEAM_MARK
+from consul_cluster.mesh.rules_sync import rules_sync_program
+from tests.support.graph import development
+from tests.support.image import image_command
+
+NAMESPACES = dict.fromkeys(("client_namespaces", "mesh_namespaces"), ("shop", "bank"))
+LOGINS = ["shop/db", "shop/web", "bank/vault", "shop/shared", "bank/shared"]
+PROGRAM = rules_sync_program(development(**NAMESPACES, service_logins=LOGINS, team_rules=True))
+
+DB, WEB = ({"Kind": "service-defaults", "Name": name} for name in ("db", "web"))
+RESOLVER = DB | {"Kind": "service-resolver"}
+
+
+def jq(text, *arguments):
+    environment = PROGRAM.environment | {"NAMESPACE": "shop"}
+    return subprocess.check_output([*image_command("jq"), "-rc", *arguments], input=text, env=environment, text=True)
+
+
+def plan(data, *live, refusals=""):
+    """Return the changes, and the message of the Event."""
+    *_, entries, changes, events = PROGRAM.command
+    metadata = {"name": "rules", "namespace": "shop", "uid": "u", "resourceVersion": "2"}
+    texts = {key: value if isinstance(value, str) else json.dumps(value) for key, value in data.items()}
+    declared = jq(json.dumps({"items": [{"metadata": metadata, "data": texts}]}), entries)
+    state, *lines, _ = jq(declared + json.dumps(live), "-n", changes).split("\n")
+    event = json.loads(jq(state, "--arg", "refusals", refusals, events))
+    return [" ".join(line.split()[:2]) for line in lines], event["message"]
+
+
+def written(entry, version="2", source="shop/rules"):
+    return entry | {"Meta": {"managed-by": TEAM_MARK, "config-map": source, "config-map-version": version}}
+
+
+def test_only_differences_are_written_in_the_order_of_dependency():
+    assert plan({"a": DB}, written(DB)) == ([], "Entries in effect: 1")
+    live = written(DB, "1"), written(WEB, source="shop/deleted"), written(DB | {"Name": "vault"}, source="bank/rules")
+    changes, _ = plan({"a": [RESOLVER, DB]}, *live)
+    assert changes == ["service-defaults/db PUT", "service-resolver/db PUT", "service-defaults/web DELETE"]
+
+
+@pytest.mark.parametrize("text", ["\ufeff" + json.dumps(DB, indent="\t").replace("\n", "\r\n"), json.dumps(DB).lower()])
+def test_an_entry_as_people_save_it(text):
+    assert plan({"a": text})[0] == ["service-defaults/db PUT"]
+
+
+@pytest.mark.parametrize(
+    ("entry", "message"),
+    [
+        ("Kind: hunter2", "not JSON at line 1, column 5: write JSON"),
+        ("", "not JSON"),
+        ("null", "not a config entry"),
+        ({"apiVersion": "v1"}, "consul-cluster convert"),
+        (DB | {"Kind": "mesh"}, 'Kind = "mesh" cannot be used; allowed: service-defaults'),
+        (DB | {"Name": "*"}, 'Name = "*" cannot be used'),
+        *((DB | {"Name": name}, f"add shop/{name} to serviceLogins") for name in ("vault", "shared", "free")),
+        (DB | {"name": "vault"}, "two spellings"),
+        (DB | {"envoy_extensions": []}, "the proxies of others"),
+        (DB | {"De\u017ftination": {}}, "not ASCII"),
+        (RESOLVER | {"redirect": [{"service": "vault", "Peer": ""}]}, '"vault" does not belong'),
+        (RESOLVER | {"Failover": {"*": {"Targets": [{"Service": "vault"}]}}}, '"vault" does not belong'),
+        (DB | {"Kind": "service-router", "Routes": [{"Destination": {"Service": "vault"}}]}, '"vault" does not belong'),
+        (DB | {"Kind": "service-splitter", "Splits": [{"Service": "vault"}]}, '"vault" does not belong'),
+        ([DB, DB], "keep one"),
+    ],
+)
+def test_a_wrong_entry_deletes_nothing_and_hinders_no_other(entry, message):
+    changes, said = plan({"wrong": entry, "right": WEB}, written(DB, "1"))
+    assert changes == ["service-defaults/web PUT"]
+    assert said.startswith("wrong: ")
+    assert message in said
+    assert "hunter2" not in said
+
+
+@pytest.mark.parametrize(("meta", "message"), [(MARK, "the stack has"), (None, "somebody else")])
+def test_the_entries_of_others_stay(meta, message):
+    changes, said = plan({"a": DB}, DB | {"Meta": meta}, WEB | {"Meta": meta}, written(RESOLVER))
+    assert changes == ["service-resolver/db DELETE"]
+    assert message in said
+
+
+def test_the_event_has_consuls_reasons():
+    _, said = plan({"a": DB}, written(WEB), refusals="service-defaults/db too long\nservice-defaults/web in use\n")
+    assert said == "a: Consul refuses service-defaults/db: too long\nConsul cannot delete service-defaults/web: in use"
+
+
+KEYS = st.sampled_from(["Name", "name", "Kind", "Meta", "Routes", "Redirect", "Failover", "Service", "Peer", ""])
+VALUES = st.recursive(
+    st.sampled_from([None, True, False, 1, "", "db", "DB", "vault", "a\nb", *TEAM_KINDS]),
+    lambda inner: st.lists(inner, max_size=2) | st.dictionaries(KEYS, inner, max_size=2),
+    max_leaves=5,
+)
+
+
+@settings(max_examples=40, derandomize=True, deadline=None)
+@given(st.lists(VALUES | st.text() | st.dictionaries(KEYS, VALUES, max_size=2).map(lambda own: RESOLVER | own)))
+def test_no_value_stops_the_sync_or_changes_a_foreign_service(values):
+    changes, _ = plan({str(index): value for index, value in enumerate(values)} | {"right": WEB})
+    assert [change for change in changes if "/db " not in change] == ["service-defaults/web PUT"]
