@@ -3,14 +3,15 @@
 import json
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
 from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.consul.gateway_warnings import wrong_host
 from consul_cluster.consul.service_entries import ServiceEntries
-from consul_cluster.identity import ENVOY
+from consul_cluster.consul.team_rules import sole_owners
+from consul_cluster.identity import ENVOY, OPEN_PORT_NAMES
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
@@ -28,7 +29,9 @@ class Upstream:
     `targets` are where Consul sends its calls, after routers, splitters and resolvers. `intentions` has for each of
     their services the intention that applies to the pod, or None. `instances` and `proxies` count the healthy ones.
     `envoy_clusters` is what the pod's Envoy knows; None if it does not answer. `namespaces` are those of its instances.
-    `host_problem` says why the terminating gateway may send it a wrong Host, and what to do.
+    `host_problem` says why the terminating gateway may send it a wrong Host, and what to do. `own_intention` is that
+    for `name` itself. `ports` and `open_ports` are those of one instance in the mesh. `teams` has the namespace of each
+    service whose intentions the stack leaves to a team.
     """
 
     name: str
@@ -39,6 +42,11 @@ class Upstream:
     envoy_clusters: Sequence[Json] | None
     namespaces: Collection[str] = ()
     host_problem: tuple[str, str] | None = None
+    own_intention: Json | None = None
+    cluster_ips: Sequence[str] = ()
+    ports: Sequence[int] = ()
+    open_ports: Sequence[int] = ()
+    teams: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
 @dataclass(frozen=True)
@@ -48,7 +56,7 @@ class Facts:
     `settings` are those of the stack. `sidecar` is the name of the container that registers the pod with this cluster,
     and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
     /v1/health/service for the pod: more than one while it moves to another client. `namespaces` are those of all
-    instances of its service.
+    instances of its service. `called_port` is the upstream's port, if the question names one.
     """
 
     settings: Json
@@ -60,6 +68,7 @@ class Facts:
     entries: Sequence[Json]
     upstream: Upstream | None
     namespaces: Collection[str] = ()
+    called_port: int | None = None
 
 
 def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
@@ -118,15 +127,49 @@ def _logins(server: Server, namespace: str, pod: str) -> list[str]:
 
 def upstream_of(server: Server, settings: Json, source: str, name: str, clusters: Sequence[Json] | None) -> Upstream:
     """Return what is known about the calls of the service `source` to the service `name`."""
-    targets = [*server.call(f"discovery-chain/{name}?stale")["Chain"]["Targets"].values()]
+    chain = server.call(f"discovery-chain/{name}?stale")["Chain"]
+    targets = [*chain["Targets"].values()]
     services = sorted({target["Service"] for target in targets if not target.get("Peer")})
     intentions = {service: _intention(server, source, service) for service in services}
-    instances, proxies = (len(server.call(f"health/{kind}/{name}?stale&passing")) for kind in ("service", "connect"))
+    instances, proxies = (server.call(f"health/{kind}/{name}?stale&passing") for kind in ("service", "connect"))
     problem = None
     if (link := settings.get("terminatingGateway", {}).get(name)) is not None:
         addresses = settings.get("externalServices", {}).get(name, ())
         problem = wrong_host(name, addresses, live_entries(server), tls=bool(link.get("caSecret")))
-    return Upstream(name, targets, intentions, instances, proxies, clusters, namespaces_of(server, name), problem)
+    meshed = next((each["Service"] for each in instances if "mesh-sync" in (each["Node"]["Meta"] or ())), None)
+    teams = sole_owners(settings["serviceLogins"], settings["meshNamespaces"]) if settings.get("teamRules") else {}
+    return Upstream(
+        name,
+        targets,
+        intentions,
+        len(instances),
+        len(proxies),
+        clusters,
+        namespaces_of(server, name),
+        problem,
+        own_intention=intentions[name] if name in intentions else _intention(server, source, name),
+        cluster_ips=chain.get("ManualVirtualIPs") or (),
+        ports=_ports(meshed) if meshed else (),
+        open_ports=_open_ports(server, meshed["Meta"]) if meshed else (),
+        teams={service: team for service, team in teams.items() if service not in settings["intentions"]},
+    )
+
+
+def _ports(instance: Json) -> list[int]:
+    """Return the ports of an instance in the mesh, beginning with its first. Pure."""
+    tagged: Json = instance.get("TaggedAddresses") or {}
+    named = (address["Port"] for key, address in tagged.items() if key.startswith("port-"))
+    return [*dict.fromkeys([instance["Port"], *named])]
+
+
+def _open_ports(server: Server, meta: Json) -> list[int]:
+    """Return the open ports of an instance's pod; none if it cannot be read."""
+    get = ["kubectl", f"--namespace={meta.get('k8s-namespace')}", "get", f"pod/{meta.get('pod-name')}", "--output=json"]
+    with suppress(OperationError):
+        containers = json.loads(run(get, timeout_seconds=server.timeout_seconds))["spec"]["containers"]
+        ports = (port for container in containers for port in container.get("ports", ()))
+        return [port["containerPort"] for port in ports if port.get("name") in OPEN_PORT_NAMES]
+    return []
 
 
 def live_entries(server: Server) -> ServiceEntries:

@@ -2,13 +2,21 @@
 
 import re
 from collections.abc import Collection, Iterable, Iterator, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH, PORT, UPSTREAMS
+from consul_cluster.catalog.annotation_rules import CHART_INJECT, ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT, UPSTREAMS
 from consul_cluster.catalog.cel import PREFIX
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, MESH_PORT
-from consul_cluster.identity import ENVOY
+from consul_cluster.identity import ENVOY, REDIRECT
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
+from consul_cluster.operations.explain.call_paths import (
+    addresses_of,
+    annotations_of,
+    is_transparent,
+    ports_step,
+    transparent_step,
+)
 from consul_cluster.operations.explain.facts import Facts, Json, Upstream, init_containers
 from consul_cluster.operations.merged_names import judge_name
 
@@ -59,15 +67,24 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
-        direct = _is_outside_mesh(upstream) and upstream.name not in _addresses(facts.pod)
+        direct = _is_outside_mesh(upstream) and not addresses_of(facts.pod, upstream.name)
         if _is_meshed(facts.pod) and not direct:
             yield Finding("upstream", *_declared(facts, upstream))
-            yield Finding("intention", *intention_step(facts.service, upstream))
+            yield Finding("intention", *intention_step(facts.service, _with_own_name(facts, upstream)))
+            if ports := ports_step(facts, upstream):
+                yield Finding("ports", *ports)
             yield Finding("endpoints", *endpoints_step(facts.pod, upstream))
         else:
             yield Finding("upstream", *_outside_mesh(facts, upstream))
         yield from destination_steps(upstream, facts.settings)
     yield from name_step(facts.service, facts.namespaces, facts.settings)
+
+
+def _with_own_name(facts: Facts, upstream: Upstream) -> Upstream:
+    """Return the upstream. A transparent proxy also needs an intention for the name that the application calls."""
+    if addresses_of(facts.pod, upstream.name):
+        return upstream
+    return replace(upstream, intentions={upstream.name: upstream.own_intention, **upstream.intentions})
 
 
 def destination_steps(upstream: Upstream, settings: Json) -> Iterator[Finding]:
@@ -83,19 +100,8 @@ def name_step(service: str, namespaces: Collection[str], settings: Json) -> Iter
         yield Finding("name", *judged)
 
 
-def _annotations(pod: Json) -> Json:
-    return pod["metadata"].get("annotations", {})
-
-
 def _is_meshed(pod: Json) -> bool:
-    return _annotations(pod).get(MESH, "false").strip().lower() != "false"
-
-
-def _addresses(pod: Json) -> dict[str, str]:
-    """Return where the application must call each of its upstreams."""
-    local, named = (re.findall(r"([^\s,:]+) *: *(\d+)", _annotations(pod).get(key, "")) for key in (MESH, UPSTREAMS))
-    addresses = {service: f"127.0.0.1:{port}" for service, port in local}
-    return addresses | {host.partition(".")[0]: f"{host}:{port}" for host, port in named}
+    return annotations_of(pod).get(MESH, "false").strip().lower() != "false"
 
 
 def logs(pod: Json, container: str) -> str:
@@ -104,7 +110,7 @@ def logs(pod: Json, container: str) -> str:
 
 
 def _annotation(facts: Facts) -> tuple[str, str]:
-    annotations, meshed = _annotations(facts.pod), _is_meshed(facts.pod)
+    annotations, meshed = annotations_of(facts.pod), _is_meshed(facts.pod)
     labels = [key for key in facts.pod["metadata"].get("labels", ()) if key.startswith(PREFIX)]
     if misplaced := [key for key in labels if key not in annotations and ENVOY not in init_containers(facts.pod)]:
         return f"{misplaced[0]} is a label", f"Write it as an annotation of the pod template, and {_REPLACE}"
@@ -113,7 +119,7 @@ def _annotation(facts: Facts) -> tuple[str, str]:
         return f"{CHART_INJECT} is for the official chart, and is ignored", remedy
     if not meshed and PORT not in annotations:
         return f"the pod has neither {PORT} nor {MESH}", f"Add one to the pod template, and {_REPLACE}"
-    shown = (PORT, MESH, UPSTREAMS)
+    shown = (PORT, MESH, UPSTREAMS, OPEN_PORTS, ENVOY_RESOURCES)
     return ", ".join(f"{key} = {' '.join(annotations[key].split())}" for key in shown if key in annotations), ""
 
 
@@ -122,7 +128,7 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
     for setting in ("clientNamespaces", *(["meshNamespaces"] if _is_meshed(pod) else [])):
         if namespace not in settings.get(setting, ()):
             return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
-    wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else [])]
+    wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else []), *([REDIRECT] if is_transparent(pod) else [])]
     if missing := [name for name in wanted if name not in init_containers(pod)]:
         add = "Set registerPods and run pulumi up, or add the sidecars yourself (docs/applications.md). Then"
         first = "Only new pods get it:" if settings.get("registerPods") else add
@@ -205,7 +211,7 @@ def _check(facts: Facts) -> tuple[str, str]:
 def _cause(facts: Facts, check: Json) -> str:
     if check.get("Type") == "pod-check":
         return (
-            f"Envoy's check of the application fails: {PREFIX}check = {_annotations(facts.pod).get(f'{PREFIX}check')}"
+            f"Envoy's check of the application fails: {PREFIX}check = {annotations_of(facts.pod).get(f'{PREFIX}check')}"
         )
     if check.get("Type") == "pod-readiness":
         return "The pod is not ready"
@@ -231,6 +237,8 @@ def _failing(entry: Json) -> list[Json]:
 
 
 def _outside_mesh(facts: Facts, upstream: Upstream) -> tuple[str, str]:
+    if upstream.proxies and (ports := upstream.open_ports) and facts.called_port in (None, *ports):
+        return f"{upstream.name} is in the mesh, and the pod can call only its open ports {[*ports]}", ""
     if upstream.proxies:
         return f"{upstream.name} is in the mesh, and the pod is not", _add_upstream(facts, upstream)
     if not upstream.instances:
@@ -264,8 +272,10 @@ def _is_plain(upstream: Upstream) -> bool:
 
 
 def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
-    address = _addresses(facts.pod).get(upstream.name)
-    if address is None:
+    address = " or ".join(addresses_of(facts.pod, upstream.name))
+    if not address and is_transparent(facts.pod):
+        return transparent_step(facts, upstream)
+    if not address:
         return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(facts, upstream)
     aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}
     if (host := address.partition(":")[0]) not in {*aliases, "127.0.0.1"}:
@@ -293,6 +303,8 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
     for service, intention in upstream.intentions.items():
         if intention is None:
             remedy = f"Add {caller} to the list {service} of the setting intentions, and run pulumi up"
+            if team := upstream.teams.get(service):
+                remedy = f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: docs/team-rules.md"
             return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":

@@ -1,5 +1,6 @@
 """What `explain` advises in states that a test on a cluster does not reach."""
 
+from copy import deepcopy
 from dataclasses import replace
 from typing import Any
 
@@ -67,3 +68,24 @@ def test_an_unready_pod_that_gets_calls_has_what_maintenance_needs() -> None:
     unready = {"containerStatuses": [{"name": "web", "state": {"running": {}}, "ready": False}]}
     last = findings(replace(HEALTHY, pod=POD | {"status": POD["status"] | unready}))[-1]
     assert last.text.startswith("web-0-5c1f03aa is healthy at consul-client-1, and gets calls")
+
+
+@pytest.mark.parametrize(
+    ("mesh", "upstream", "advice"),
+    [
+        ("db:9080", {"ports": [8080, 9080]}, "List both"),
+        ("db:8080, db:9080", {"ports": [8080]}, "List db once"),
+        ("db:8080", {"ports": [8080, 9080], "intentions": {"db": ALLOWED["db"] | {"Permissions": [{}]}}}, "Use Action"),
+        ("db:8080", {"intentions": {"db": None}, "teams": {"db": "shop"}}, "in a ConfigMap in shop"),
+        ("Transparent", {}, "Create a Service"),
+        ("transparent", {"name": "web"}, "Add web:PORT"),
+        ("transparent", {"name": "split", "cluster_ips": ["10.0.0.1"]}, "Add web to the list split"),
+    ],
+)
+def test_advice_for_ports_teams_and_transparent_proxies(mesh, upstream, advice):
+    pod = deepcopy(POD)
+    pod["metadata"]["annotations"]["consul-cluster/mesh"] = mesh
+    pod["spec"]["initContainers"].append({"name": "consul-redirect"})
+    assert advice in remedy(
+        pod=pod, upstream=replace(Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, []), **upstream)
+    )
