@@ -17,7 +17,6 @@ from consul_cluster.changes.live_refusals import LIVE_REFUSALS
 from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry, Settings
-from consul_cluster.settings.helm_values import HELM_VALUES
 
 CONTRACT = "docs/outputs-contract.json"
 COMMAND = "make docs"
@@ -78,14 +77,6 @@ def refusals_table() -> str:
     return re.sub(r"docs/(operations/\w+|platform|own-ca)\.md", r"[\1](\1.md)", table)
 
 
-def helm_table() -> str:
-    """Return the Markdown table of docs/migration.md."""
-    values: dict[str, list[str]] = {}
-    for value, setting in HELM_VALUES.items():
-        values.setdefault(setting, []).append(f"`{value}`")
-    return _table(("setting", "values of the chart"), ((f"`{key}`", ", ".join(values[key])) for key in sorted(values)))
-
-
 def contract(outputs: Iterable[OutputSpec]) -> dict[str, dict[str, Any]]:
     """Return the type, secrecy and nullability of each output, by its name."""
     return {
@@ -127,7 +118,6 @@ def rendered_files(root: Path) -> dict[str, str]:
         "docs/settings.md": ("settings", lambda: settings_table(entries)),
         "docs/outputs.md": ("outputs", lambda: outputs_table(outputs)),
         "docs/security.md": ("refusals", refusals_table),
-        "docs/migration.md": ("values of the Helm chart", helm_table),
     }
     rendered: dict[str, str] = {}
     for path, (name, render) in sections.items():

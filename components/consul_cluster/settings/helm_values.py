@@ -1,73 +1,163 @@
-"""The settings that do what values of consul-k8s' Helm chart do.
+"""What the values of HashiCorp's and Bitnami's Helm charts are here, for `consul-cluster convert` and for errors.
 
 https://github.com/hashicorp/consul-k8s/blob/a507b1d1e3061996dbed00cde73bba2bf068379f/charts/consul/values.yaml
+https://github.com/bitnami/charts/blob/0206454ddb24da9b519e95800a8dde06c0b07ebd/bitnami/consul/values.yaml
 """
+
+from typing import NamedTuple
 
 CHART_SECTIONS = {
     *("global", "server", "externalServers", "client", "dns", "ui", "syncCatalog", "connectInject", "meshGateway"),
     *("ingressGateways", "terminatingGateways", "webhookCertManager", "prometheus", "telemetryCollector"),
     "tests",
 }
-"""The first parts of the chart's values."""
+"""The first parts of the values of HashiCorp's chart."""
 
-_OF_PODS = {
-    "annotations": "extraMetadata",
-    "extraContainers": "sidecars",
-    "extraEnvironmentVars": "extraEnvironment",
-    "extraLabels": "extraMetadata",
-    "extraVolumes": "extraVolumes",
-    "image": "image",
-    "logLevel": "logLevel",
-    "nodeSelector": "nodeSelector",
-    "priorityClassName": "priorityClass",
-    "serviceAccount.annotations": "extraMetadata",
-    "tolerations": "tolerations",
+
+class Counterpart(NamedTuple):
+    """The setting for a value, or a place in it such as `extraMetadata.pods`. Without advice, the value is copied."""
+
+    setting: str
+    advice: str = ""
+    needs_action: bool = True
+
+
+def _of_agents(keys: str) -> str:
+    return " ".join(f"{role}.{key}" for role in ("server", "client") for key in keys.split())
+
+
+# Each setting, with the values that it takes. If they differ, the first one wins.
+_COPIED = {
+    "datacenter": "global.datacenter datacenterName",
+    "domain": "global.domain domain",
+    "clusterDomain": "clusterDomain",
+    "image": "server.image global.image client.image",
+    "imagePullSecrets": "global.imagePullSecrets image.pullSecrets",
+    "serverReplicas": "server.replicas server.bootstrapExpect replicaCount",
+    "serverResources": "server.resources resources",
+    "storageSize": "server.storage persistence.size",
+    "storageClass": "server.storageClass global.storageClass persistence.storageClass global.defaultStorageClass",
+    "clientResources": "client.resources",
+    "envoyResources": "connectInject.sidecarProxy.resources",
+    "serverDnsNames": "global.tls.serverAdditionalDNSSANs",
+    "ingressHost": "ui.ingress.hosts ingress.hostname",
+    "ingressClass": "ui.ingress.ingressClassName ingress.ingressClassName",
+    "ingressAnnotations": "ui.ingress.annotations ingress.annotations",
+    "ingressTlsSecret": "ui.ingress.tls ingress.existingSecret",
+    "priorityClass": _of_agents("priorityClassName") + " priorityClassName",
+    "nodeSelector": _of_agents("nodeSelector") + " nodeSelector",
+    "tolerations": _of_agents("tolerations") + " tolerations",
+    "openshift": "global.openshift.enabled",
+    "extraMetadata.pods.labels": _of_agents("extraLabels") + " global.extraLabels podLabels commonLabels",
+    "extraMetadata.pods.annotations": _of_agents("annotations") + " podAnnotations commonAnnotations",
+    "extraMetadata.serviceAccounts.annotations": _of_agents("serviceAccount.annotations"),
+    "serviceMetadata.consul.annotations": "server.service.annotations",
+    "extraEnvironment": _of_agents("extraEnvironmentVars") + " extraEnvVars",
+    "sidecars": _of_agents("extraContainers") + " sidecars",
+    "raftMultiplier": "raftMultiplier",
+    "logLevel": "server.logLevel global.logLevel client.logLevel",
+    "logJson": "global.logJSON",
+    "recursors": "global.recursors",
+    "serverConfig": "server.extraConfig localConfig configuration",
+    "clientConfig": "client.extraConfig",
+}
+
+# Values that need a decision: the setting, if there is one, and the reason with what to do.
+_BY_HAND = {
+    "global.secretsBackend": ("", "Vault is not supported as the CA or as a store of secrets: see docs/own-ca.md"),
+    "global.federation": ("", "WAN federation is not supported: connect the datacenters as peers (docs/peering.md)"),
+    "global.peering": ("peers", "the values do not name the peers: set peers (docs/peering.md)"),
+    "meshGateway": ("meshGatewayAddress", "a mesh gateway runs only for peers: set peers (docs/peering.md)"),
+    "global.adminPartitions global.enableConsulNamespaces server.auditLogs": (
+        "",
+        "this feature of Consul Enterprise is not supported: use a stack for each tenant, or keep the chart",
+    ),
+    "global.enterpriseLicense server.enterpriseLicense": (
+        "extraVolumes",
+        "a licence is a secret: mount it with extraVolumes, and set CONSUL_LICENSE_PATH",
+    ),
+    "global.tls.caCert server.serverCert tlsEncryptionSecretName": (
+        "caCertificates",
+        "the stack creates a CA: to keep yours, set caCertificates (docs/own-ca.md)",
+    ),
+    "global.tls.caKey": ("caPrivateKeys", "the key is a secret: to keep your CA, set caPrivateKeys (docs/own-ca.md)"),
+    "global.acls.bootstrapToken": ("", "the stack creates its own token: use the output managementToken"),
+    "global.metrics connectInject.metrics prometheus metrics": (
+        "monitoring",
+        "the stack must know your Prometheus: set monitoring and monitoringNamespace",
+    ),
+    "global.metrics.datadog": ("metricsSinks", "agents send metrics to a host and a port: set metricsSinks"),
+    "ui.metrics": ("uiMetricsUrl", "the cluster has another namespace: set uiMetricsUrl to Prometheus' full URL"),
+    "ui.service service": (
+        "",
+        "no Service exposes the UI, and it stays closed in production: use kubectl port-forward",
+    ),
+    "ui.ingress ingress": (
+        "ingressEnabled",
+        "the Ingress has one host with TLS, and the UI stays closed in production: see ingressHost",
+    ),
+    "externalServers": ("", "the stack runs its own servers: copy the data to them (docs/migration.md)"),
+    "server.exposeService server.exposeGossipAndRPCPorts client.exposeGossipPorts client.join": (
+        "serverAddresses",
+        "agents outside Kubernetes need fixed addresses: set serverAddresses (docs/platform.md)",
+    ),
+    "server.snapshotAgent": ("snapshotSchedule", "a CronJob saves snapshots: set snapshotSchedule (docs/snapshots.md)"),
+    "server.limits existingConfigmap": ("serverConfig", "this is Consul's configuration: write it in serverConfig"),
+    _of_agents("extraVolumes") + " extraVolumes extraVolumeMounts": (
+        "extraVolumes",
+        "volumes need a path outside /consul, and are not loaded as configuration: set extraVolumes",
+    ),
+    "client.updateStrategy": ("clientMaxUnavailable", "clients restart one by one: set clientMaxUnavailable for more"),
+    "dns": ("clusterDns", "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/dns.md)"),
+    "syncCatalog": ("registerServices", "annotated Services are synced, and only to Consul: see docs/services.md"),
+    "connectInject.apiGateway apiGateway ingressGateways": (
+        "apiGateways",
+        "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/gateways.md)",
+    ),
+    "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
+    "image global.imageRegistry": ("image", "Bitnami's image does not fit: set image to a hashicorp/consul, not older"),
+}
+
+# Values whose work the stack does without a setting.
+_NEEDLESS = {
+    "global.acls": ("aclEnabled", "ACLs are on, so callers of Consul's API need a token (docs/access.md)"),
+    "global.tls": ("caCertificates", "TLS is always on, so callers of Consul's API need the output caCertificate"),
+    "global.gossipEncryption gossipKey": ("gossipKeys", "gossip is always encrypted, with a new key of the stack"),
+    "global.name nameOverride fullnameOverride": ("", "the objects have fixed names (docs/outputs.md)"),
+    "global.enabled server.enabled server.connect ui.enabled persistence.enabled client.grpc": (
+        "",
+        "the stack always runs servers, with volumes, the mesh's CA and the UI",
+    ),
+    "client.enabled": ("clientReplicas", "the stack runs three clients; clientReplicas and clientKind change that"),
+    "connectInject.enabled connectInject.default connectInject.transparentProxy.defaultEnabled "
+    "connectInject.k8sAllowNamespaces connectInject.k8sDenyNamespaces syncCatalog.enabled syncCatalog.default "
+    "syncCatalog.toConsul syncCatalog.addK8SNamespaceSuffix syncCatalog.k8sAllowNamespaces "
+    "syncCatalog.k8sDenyNamespaces": ("", "applied only to the manifests that you convert together with these values"),
+    "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy": (
+        "",
+        "the stack has no webhook or controller, and has its own sidecars (docs/mesh.md)",
+    ),
+    _of_agents("affinity topologySpreadConstraints") + " affinity podAntiAffinityPreset topologySpreadConstraints": (
+        "zoneSpread",
+        "the stack spreads the agents over nodes and zones; zoneSpread and nodeSelector change that",
+    ),
+    _of_agents("securityContext containerSecurityContext") + " server.disruptionBudget server.updatePartition pdb "
+    "podSecurityContext containerSecurityContext livenessProbe readinessProbe updateStrategy podManagementPolicy "
+    "networkPolicy volumePermissions": ("", "the stack secures, probes and restarts its pods itself"),
 }
 
 HELM_VALUES = {
-    "global.acls": "aclEnabled",
-    "global.datacenter": "datacenter",
-    "global.domain": "domain",
-    "global.enterpriseLicense": "extraVolumes",
-    "global.extraLabels": "extraMetadata",
-    "global.gossipEncryption": "gossipKeys",
-    "global.image": "image",
-    "global.imagePullSecrets": "imagePullSecrets",
-    "global.logJSON": "logJson",
-    "global.logLevel": "logLevel",
-    "global.metrics": "monitoring",
-    "global.metrics.datadog": "metricsSinks",
-    "global.openshift": "openshift",
-    "global.recursors": "recursors",
-    "global.tls": "caCertificates",
-    "global.tls.caKey": "caPrivateKeys",
-    "global.tls.serverAdditionalDNSSANs": "serverDnsNames",
-    **{f"server.{value}": setting for value, setting in _OF_PODS.items()},
-    "server.bootstrapExpect": "serverReplicas",
-    "server.exposeService": "serverAddresses",
-    "server.extraConfig": "serverConfig",
-    "server.replicas": "serverReplicas",
-    "server.resources": "serverResources",
-    "server.service": "extraMetadata",
-    "server.snapshotAgent": "snapshotSchedule",
-    "server.storage": "storageSize",
-    "server.storageClass": "storageClass",
-    "server.topologySpreadConstraints": "zoneSpread",
-    **{f"client.{value}": setting for value, setting in _OF_PODS.items()},
-    "client.enabled": "clientReplicas",
-    "client.extraConfig": "clientConfig",
-    "client.resources": "clientResources",
-    "client.updateStrategy": "clientMaxUnavailable",
-    "syncCatalog": "registerServices",
-    "connectInject.apiGateway": "apiGateways",
-    "ingressGateways": "apiGateways",
-    "meshGateway": "meshGatewayAddress",
-    "terminatingGateways": "terminatingGateway",
-    "ui.ingress": "ingressEnabled",
-    "ui.ingress.annotations": "ingressAnnotations",
-    "ui.ingress.hosts": "ingressHost",
-    "ui.ingress.ingressClassName": "ingressClass",
-    "ui.ingress.tls": "ingressTlsSecret",
-    "ui.metrics": "uiMetricsUrl",
+    **{path: Counterpart(setting) for setting, paths in _COPIED.items() for path in paths.split()},
+    **{path: Counterpart(*row) for paths, row in _BY_HAND.items() for path in paths.split()},
+    **{path: Counterpart(*row, needs_action=False) for paths, row in _NEEDLESS.items() for path in paths.split()},
 }
-"""The setting for each value, or for each group of values."""
+"""The counterpart of each value, or of each group of values."""
+
+_UNKNOWN = Counterpart("", "no setting corresponds to it: do without it, or look for another way in docs/settings.md")
+
+
+def counterpart(path: str) -> Counterpart:
+    """Return the counterpart of a value such as `server.replicas`, or of the nearest group that it belongs to."""
+    while path and path not in HELM_VALUES:
+        path = path.rpartition(".")[0]
+    return HELM_VALUES.get(path, _UNKNOWN)

@@ -8,7 +8,7 @@ from itertools import islice
 from typing import Any, cast
 
 from consul_cluster.identity import PROJECT
-from consul_cluster.settings.helm_values import CHART_SECTIONS, HELM_VALUES
+from consul_cluster.settings.helm_values import CHART_SECTIONS, counterpart
 from consul_cluster.settings.problems import NOT_SHOWN, Problem
 
 # The configuration of Pulumi and its providers, which has keys such as kubernetes:namespace and azure:environment.
@@ -34,7 +34,7 @@ def unknown_key(key: str, value: str, settings: Collection[str]) -> Problem:
     """Return the problem with a key that is none of the `settings`. Its value may be a secret."""
     paths = [*islice(_paths(key, value), _MOST_PATHS), key]
     if any(path.partition(".")[0] in CHART_SECTIONS for path in paths):
-        replaced = sorted({*filter(None, map(_setting_of, paths))})
+        replaced = sorted({counterpart(path).setting.partition(".")[0] for path in paths} - {""})
         settings_for_it = ", ".join(f"{PROJECT}:{setting}" for setting in replaced) or "no setting for it"
         reason = f"it is a value of the Helm chart; there is {settings_for_it} (docs/migration.md)"
         return Problem(key, NOT_SHOWN, "", reason)
@@ -71,10 +71,3 @@ def _paths(key: str, value: str) -> Iterator[str]:
             nodes += [(f"{path}.{name}", each) for name, each in cast("Mapping[str, Any]", node).items()]
         elif path != key:
             yield path
-
-
-def _setting_of(path: str) -> str | None:
-    """Return the setting for a value of the Helm chart, or for the group of values that it belongs to."""
-    while path and path not in HELM_VALUES:
-        path = path.rpartition(".")[0]
-    return HELM_VALUES.get(path)

@@ -16,7 +16,7 @@ from tools.reference import broken_promises, config_block, contract, main, outpu
 
 ROOT = Path(__file__).parents[3]
 FILES = [
-    *("Pulumi.yaml", "docs/settings.md", "docs/outputs.md", "docs/security.md", "docs/migration.md"),
+    *("Pulumi.yaml", "docs/settings.md", "docs/outputs.md", "docs/security.md"),
     "docs/outputs-contract.json",
 ]
 OUTPUT = OutputSpec("gossipKey", "string", True, True, "The key.")
