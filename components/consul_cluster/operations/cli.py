@@ -13,6 +13,7 @@ from typing import Annotated
 import typer
 
 from consul_cluster.operations.adoption.adopt import adopt as adopt_cluster
+from consul_cluster.operations.convert.cli import convert
 from consul_cluster.operations.explain.cli import explain
 from consul_cluster.operations.maintenance import maint
 from consul_cluster.operations.options import Component, Namespace, Stack
@@ -268,6 +269,7 @@ def adopt(
 
 
 app.command()(peer)
+app.command()(convert)
 
 Yes = Annotated[bool, typer.Option("--yes", help="Do not ask before each update.")]
 

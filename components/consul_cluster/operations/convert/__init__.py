@@ -1,0 +1,1 @@
+"""The command `consul-cluster convert`: docs/convert.md. conversion.py has its steps; only cli.py is not pure."""

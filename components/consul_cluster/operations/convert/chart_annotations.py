@@ -1,0 +1,176 @@
+"""This program's annotations for those of the chart. Each function yields annotations and notes."""
+
+import re
+from collections.abc import Iterator, Sequence
+
+from consul_cluster.catalog.annotation_rules import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT, TRANSPARENT, UPSTREAMS
+from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
+from consul_cluster.operations.convert.chart_values import in_form_of
+from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.outcomes import Note
+from consul_cluster.operations.convert.stack_config import problems_with
+from consul_cluster.operations.convert.trees import Tree, leaves, map_at, merged, text_at
+from consul_cluster.settings import Settings
+from consul_cluster.settings.kubernetes_syntax import LABEL
+from consul_cluster.settings.quantities import quantity
+
+Annotation = tuple[str, str]
+"""A name without its prefix, and a value."""
+
+OF_PODS = (
+    "connect-inject|connect-service(-port|-upstreams|-tags)?|kubernetes-service|service-(tags|meta-.*|metrics-port)"
+    "|transparent-proxy(-exclude-inbound-ports)?|sidecar-proxy-(cpu|memory)-(request|limit)"
+)
+OF_SERVICES = "service-(sync|name|port|tags|meta-.*)"
+"""The names of the chart's annotations that this module reads."""
+
+# For the others: a part of the name, the advice, and whether it needs action.
+_ADVICE = (
+    ("exclude-", "there are no outbound exclusions: check these calls against docs/transparent-proxy.md", True),
+    ("metrics|prometheus", f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application", True),
+    ("protocol", "the protocol is a rule: write it in a ServiceDefaults, and convert again", True),
+    ("consul-dns", "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/dns.md)", True),
+    ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
+    (f"^({OF_PODS}|{OF_SERVICES})$", "it has no effect on this object, and is removed", False),
+    ("", "no annotation corresponds to it: do without it, or look for another way in docs/mesh.md", True),
+)
+
+_ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT))
+_MOST_OPEN_PORTS = 8
+
+
+def removal_note(document: Document, key: str) -> Note:
+    """Return the note for one of the chart's annotations that is not converted."""
+    _, text, needs_action = next(row for row in _ADVICE if re.search(row[0], key.removeprefix(CHART)))
+    return Note(document.source, key, text, needs_action)
+
+
+def service_annotations(service: Document) -> Iterator[Annotation | Note]:
+    """Yield the annotations of a Service that the chart syncs."""
+    old = map_at(service.data, "metadata", "annotations")
+    name, port = text_at(old, f"{CHART}service-name") or "true", text_at(old, f"{CHART}service-port")
+    if not re.fullmatch(LABEL, name):
+        yield Note(service.source, f"{CHART}service-name", "it is no DNS label: call the Service by its own name")
+    yield "service", name if re.fullmatch(LABEL, name) else "true"
+    ports = leaves(map_at(service.data, "spec").get("ports"), in_lists=True)
+    if port in (text_at(value) for keys, value in ports if keys[1:] in (("name",), ("port",))):
+        yield "port", port
+    elif port:
+        yield Note(service.source, f"{CHART}service-port", f"the Service has no such port: write one in {PORT}")
+    if text_at(service.data, "spec", "type") == "LoadBalancer":
+        yield "address", "load-balancer"
+    yield from _tags_and_meta(service.source, old)
+
+
+def pod_annotations(pod: MeshPod, pods: Sequence[MeshPod], values: Tree) -> Iterator[Annotation | Note]:
+    """Yield the annotations of a pod in the mesh."""
+    old = map_at(pod_of(pod.document.data), "metadata", "annotations")
+    yield from _ports(pod)
+    yield from _open_ports(pod, old)
+    yield from _tags_and_meta(pod.document.source, old)
+    yield from _envoy_resources(pod.document.source, old, values)
+    yield from _upstreams(pod, old, pods)
+
+
+def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
+    source, ports = pod.document.source, [*dict.fromkeys(pod.ports)]
+    if {"", *_ENVOY_PORTS} & {*ports}:
+        text = f"the pod's port is unknown, or is one of Envoy's: write another number in {PORT}"
+        yield Note(source, f"{CHART}connect-service-port", text)
+    else:
+        yield "port", ", ".join(f"port-{port}={port}" if ports[1:] else port for port in ports)
+    if pod.names[1:]:
+        text = f"all ports are one service, {pod.names[0]}: check that its callers may use them all (docs/ports.md)"
+        yield Note(source, f"{CHART}connect-service", text)
+
+
+def _open_ports(pod: MeshPod, old: Tree) -> Iterator[Annotation | Note]:
+    template, opened = pod_of(pod.document.data), list[str]()
+    closed = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
+    # Metrics at the service's own port must not open a way around its intentions.
+    for name, kept_closed in (("transparent-proxy-exclude-inbound-ports", ()), ("service-metrics-port", pod.ports)):
+        for port in (port_number(template, item) for item in items_of(old, name)):
+            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) == _MOST_OPEN_PORTS:
+                yield Note(pod.document.source, CHART + name, closed)
+            elif port not in opened:
+                opened.append(port)
+    yield "open-ports", ", ".join(opened)
+    if text_at(old, "prometheus.io/port") not in ("", str(STATUS_PORT), *opened):
+        text = f"the port is closed: write {STATUS_PORT} for Envoy's metrics, or list the application's in {OPEN_PORTS}"
+        yield Note(pod.document.source, "prometheus.io/port", text)
+    if not pod.transparent:
+        yield Note(pod.document.source, "", closed, needs_action=False)
+    for service in pod.services:
+        targets = {port_number(template, port) for port in target_ports(service)} - {*opened}
+        if targets and text_at(service.data, "spec", "type") in ("LoadBalancer", "NodePort"):
+            yield Note(service.source, "spec.type", closed)
+        if targets - {*pod.ports}:
+            yield Note(service.source, "spec.ports", "a port is not in the mesh: add or open it (docs/ports.md)")
+        if text_at(service.data, "spec", "clusterIP") == "None":
+            text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
+            yield Note(service.source, "spec.clusterIP", text)
+
+
+def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:
+    advice = "an item is a variable, or has a form that is refused: write it as in docs/applications.md"
+    items = [
+        ("tags", CHART + name, tag) for name in ("service-tags", "connect-service-tags") for tag in items_of(old, name)
+    ]
+    meta = f"{CHART}service-meta-"
+    items += [("meta", key, f"{key.removeprefix(meta)}={text_at(old, key)}") for key in old if key.startswith(meta)]
+    for name, form in (("tags", r"(?![\[$]|- ).*"), ("meta", r"(?!consul-)[a-zA-Z0-9_-]{1,128}=(?!\$).{0,512}")):
+        own = [(key, item) for each, key, item in items if each == name]
+        yield from (Note(source, key, advice) for key, item in own if not re.fullmatch(form, item))
+        valid = [item for _, item in own if re.fullmatch(form, item)]
+        yield name, "".join(f"\n{item}" for item in valid) if "," in "".join(valid) else ", ".join(valid)
+
+
+def _envoy_resources(source: str, old: Tree, values: Tree) -> Iterator[Annotation | Note]:
+    given: Tree = {}
+    for key in old:
+        if found := re.fullmatch(f"{CHART}sidecar-proxy-(cpu|memory)-(request|limit)", key):
+            given = merged(given, {f"{found[2]}s": {found[1]: text_at(old, key)}})
+    if not given:
+        return
+    if problems_with({"envoyResources": given}):
+        yield Note(source, f"{CHART}sidecar-proxy-*", f"the quantities are refused: write {ENVOY_RESOURCES}")
+        return
+    # The chart has no limits by default. Here, a request must not exceed the setting's limit, and the reverse.
+    stack = in_form_of("envoyResources", map_at(values, "connectInject", "sidecarProxy", "resources"))
+    if not stack or problems_with({"envoyResources": stack}):
+        stack = Settings.model_fields["envoy_resources"].default.model_dump()
+    whole = merged(stack, given)
+    for resource in ("cpu", "memory"):
+        request, limit = text_at(whole, "requests", resource), text_at(whole, "limits", resource)
+        if request and limit and quantity(request) > quantity(limit):
+            both = {resource: text_at(given, "requests", resource) or limit}
+            given = merged(given, {"requests": both, "limits": both})
+            yield Note(
+                source, f"{CHART}sidecar-proxy-*", "it exceeds envoyResources, so request and limit are equal", False
+            )
+    yield "envoy-resources", ", ".join(f"{'.'.join(keys)}={value}" for keys, value in leaves(given))
+
+
+def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Annotation | Note]:
+    source, key = pod.document.source, f"{CHART}connect-service-upstreams"
+    wanted: list[tuple[str, str]] = []
+    for index, item in enumerate(items_of(old, "connect-service-upstreams")):
+        if found := re.fullmatch(rf"(?P<name>{LABEL})(\.svc)?(\.default(\.ns|\.ap)?)* *: *(?P<port>\d{{1,5}})", item):
+            wanted.append((found["name"], found["port"]))
+        else:
+            text = "an upstream is a local SERVICE:PORT: reach a peer or a query through a resolver (docs/peering.md)"
+            yield Note(source, f"{key}[{index}]", text)
+    for other in pods:
+        if any(name in other.names[1:] for name, _ in wanted):
+            if {each for each in wanted if each[0] in other.names} - {*zip(other.names, other.ports, strict=False)}:
+                yield Note(source, key, f"{other.names[0]} has several ports: call each at 127.0.0.1 by its own number")
+            wanted = [each for each in wanted if each[0] not in other.names]
+            wanted += [(other.names[0], port) for port in other.ports if port]
+    by_port: dict[str, str] = {}
+    for name, port in wanted:
+        if 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *_ENVOY_PORTS) and name != "consul":
+            by_port[port] = f"{name}:{port}"
+        else:
+            yield Note(source, key, f"{name}:{port} is refused: add it to {MESH}, with a free port from 1024 on")
+    yield "mesh", ", ".join([*([TRANSPARENT] if pod.transparent else []), *by_port.values()]) or "true"

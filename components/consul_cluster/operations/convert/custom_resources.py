@@ -1,0 +1,117 @@
+"""Consul's config entries for the chart's custom resources."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any, NamedTuple
+
+from pydantic.alias_generators import to_snake
+
+from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.outcomes import Note
+from consul_cluster.operations.convert.plain_secrets import secrets_in
+from consul_cluster.operations.convert.trees import Keys, Tree, list_at, map_at, text_at
+from consul_cluster.settings.mesh_rule_settings import INTENTIONS, KINDS
+
+_PEERS = "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/peering.md)"
+_BY_HAND = {
+    **dict.fromkeys(("ExportedServices", "PeeringAcceptor", "PeeringDialer"), _PEERS),
+    "IngressGateway": "API gateways replace ingress gateways: write its listeners in apiGateways (docs/gateways.md)",
+    "TerminatingGateway": "its services need addresses: set externalServices and terminatingGateway (docs/gateways.md)",
+    "Registration": "services outside Kubernetes are a setting: set externalServices (docs/services.md)",
+    "GatewayClassConfig": "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/gateways.md)",
+    "JWTProvider": "it may have keys and local files: write a jwt-provider in configEntries (docs/intentions.md)",
+}
+_NO_KIND = "nothing corresponds to this kind: do without it, or keep the chart for it (docs/official-chart.md)"
+
+# Consul refuses other keys: api/config_entry*.go in its source. A custom resource differs only in their letter case.
+_SPELLINGS = """
+    AccessLogs Action Add Addresses Arguments BalanceInboundConnections BaseEjectionTime CaseInsensitive ChoiceCount
+    CipherSuites Config ConnectTimeout ConnectTimeoutMs Contains CookieConfig DefaultSubset Defaults Description
+    Destination DisableListenerLogs Enabled EnforcingConsecutive5xx EnvoyClusterJSON EnvoyExtensions EnvoyListenerJSON
+    Exact ExternalSNI Failover Field FieldValue Filter HTTP HashPolicies Header HeadersWithUnderscoresAction IdleTimeout
+    IgnoreCase Incoming InsecureDisablePathNormalization Interval Invert JSONFormat JWT LeastRequestConfig Limits
+    LoadBalancer LocalConnectTimeoutMs LocalRequestTimeoutMs Match MaxConcurrentRequests MaxConnections
+    MaxEjectionPercent MaxFailures MaxInboundConnections MaxPendingRequests MaximumRingSize MergeSlashes Methods
+    MinimumRingSize Name NumRetries OnlyPassing Outgoing Overrides PassiveHealthCheck Path PathExact PathPrefix
+    PathRegex PathWithEscapedSlashesAction Peer Permissions Policy Port Prefix PrefixRewrite Present Protocol Providers
+    QueryParam Redirect Regex Remove RequestHeaders RequestNormalization RequestTimeout Required ResponseHeaders RetryOn
+    RetryOnConnectFailure RetryOnStatusCodes RingHashConfig Routes SanitizeXForwardedClientCert Service ServiceSubset
+    Session Set SourceIP Sources Splits Subsets Suffix TLS TLSMaxVersion TLSMinVersion TTL Targets Terminal TextFormat
+    Type UpstreamConfig ValidateClusters Value VerifyClaims Weight
+"""
+_KEYS = {key.lower(): key for key in _SPELLINGS.split()}
+
+# Maps whose keys the user chooses: at every depth, or at the first.
+_VERBATIM = ("config", "arguments", "add", "set")
+_BY_NAME = ("subsets", "failover")
+
+# An entry is carried over without these keys.
+_OMITTED = {
+    key: text
+    for keys, text in {
+        "namespace": "Consul has one namespace here: check that the service's name is unique",
+        "mode transparentProxy": "the transparent proxy has no options: check the pods (docs/transparent-proxy.md)",
+        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": "pods open ports by an annotation: see docs/ports.md",
+        "meshGateway peering": _PEERS,
+        "rateLimits prioritizeByLocality failoverPolicy": "it needs Consul Enterprise: do without it",
+    }.items()
+    for key in keys.split()
+}
+
+
+class Rule(NamedTuple):
+    """A config entry, and the custom resource from which it comes."""
+
+    document: Document
+    entry: Tree
+
+
+class _UnknownKeyError(Exception):
+    """Without the key, a rule could allow more calls, or lead them elsewhere. The argument is its path."""
+
+
+def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterator[Rule | Note]:
+    """Yield the config entry for a custom resource. `gateways` has the new name of each gateway's service."""
+    kind, source = to_snake(document.kind).replace("_", "-"), document.source
+    if document.kind in _BY_HAND or kind not in KINDS[: KINDS.index(INTENTIONS) + 1]:
+        yield Note(source, "", _BY_HAND.get(document.kind, _NO_KIND))
+        return
+    for path, _ in secrets_in({"spec": document.data.get("spec")}):
+        yield Note(source, path, "left out, because rules are stored in plain text: remove the secret")
+        return
+    omitted: list[Keys] = []
+    try:
+        body = _translated(map_at(document.data, "spec"), ("spec",), omitted)
+    except _UnknownKeyError as error:
+        cause = "WAN federation is not supported" if "datacenter" in str(error) else "a key is not supported"
+        yield Note(source, str(error), f"the rule is left out, because {cause}: correct or remove this key")
+        return
+    yield from (Note(source, ".".join(keys), _OMITTED[keys[-1]]) for keys in omitted)
+    for key in ("labels", "annotations"):
+        if map_at(document.data, "metadata", key):
+            yield Note(source, f"metadata.{key}", "a rule has no labels or annotations", needs_action=False)
+    name = text_at(body.pop("Destination", None), "Name") if kind == INTENTIONS else document.name
+    for caller in list_at(body, "Sources"):
+        if text_at(caller, "Name") in gateways and not text_at(caller, "Peer"):
+            caller["Name"] = gateways[text_at(caller, "Name")]
+    yield Rule(document, {"Kind": kind, "Name": name, **body})
+
+
+def _translated(value: Any, keys: Keys, omitted: list[Keys]) -> Any:
+    """Return a value with Consul's keys, and add the omitted ones to the list. Raises _UnknownKeyError."""
+    if list_at(value):
+        return [_translated(each, (*keys, str(index)), omitted) for index, each in enumerate(value)]
+    if not map_at(value):
+        return value
+    if len(keys) == 2 and keys[1] in _BY_NAME:
+        return {name: _translated(each, (*keys, name), omitted) for name, each in value.items()}
+    result: Tree = {}
+    for key, each in map_at(value).items():
+        if each is None or (key in ("namespace", "partition") and each == "default") or (key in _OMITTED and not each):
+            continue
+        if key in _OMITTED:
+            omitted.append((*keys, key))
+        elif key.lower() in _KEYS:
+            result[_KEYS[key.lower()]] = each if key in _VERBATIM else _translated(each, (*keys, key), omitted)
+        else:
+            raise _UnknownKeyError(".".join((*keys, key)))
+    return result

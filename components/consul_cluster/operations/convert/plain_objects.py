@@ -1,0 +1,143 @@
+"""Workloads, Services and other objects of Kubernetes: with this program's annotations, and without secrets.
+
+The private functions change `data`, which is a copy of the document's.
+"""
+
+import re
+from collections.abc import Iterable, Iterator, Sequence
+from copy import deepcopy
+
+from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.catalog.cel import PREFIX
+from consul_cluster.identity import AGENT
+from consul_cluster.naming import Naming
+from consul_cluster.operations.convert.chart_annotations import (
+    OF_PODS,
+    OF_SERVICES,
+    Annotation,
+    pod_annotations,
+    removal_note,
+    service_annotations,
+)
+from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, account_of, covers, namespace_labels, pod_of
+from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
+from consul_cluster.operations.convert.plain_secrets import secrets_in
+from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
+from consul_cluster.operations.convert.yaml_text import dump, rewritten
+from consul_cluster.settings.kubernetes_syntax import LABEL
+
+_SERVICE_NAME = re.compile(f"(?!(default|{Naming(AGENT, AGENT).reserved_services})$){LABEL}")
+
+
+def convert_object(
+    document: Document, objects: Sequence[Document], pods: Sequence[MeshPod], values: Tree
+) -> Iterator[Outcome]:
+    """Yield an object's manifest, with the settings and the objects that it needs."""
+    source, data = document.source, deepcopy(document.data)
+    if document.kind == "Secret":
+        yield Note(source, "", "a Secret is never printed: apply it from your own file")
+        return
+    # `kubectl get` prints this copy of the old object, and `kubectl apply` writes a new one.
+    map_at(data, "metadata", "annotations").pop("kubectl.kubernetes.io/last-applied-configuration", None)
+    template = pod_of(data)
+    old = map_at(template, "metadata", "annotations")
+    if pod := next((each for each in pods if each.document is document), None):
+        namespaces = [document.namespace]
+        yield Carried(source, "", {"clientNamespaces": namespaces, "registerPods": True, "meshNamespaces": namespaces})
+        if obstacle := _obstacle(pod, objects):
+            yield Note(source, "", f"left out, because {obstacle}, and convert again")
+            return
+        if MESH not in old:
+            yield from _annotate(document, template, pod_annotations(pod, pods, values), OF_PODS)
+            yield from _set_account(pod, template, objects)
+        if pod.transparent:
+            text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
+            yield Note(document.file, "", f"{text} (docs/transparent-proxy.md)", needs_action=False)
+    elif CHART_INJECT in old and not flag_at(old, CHART_INJECT):
+        yield from _annotate(document, template, [("mesh", "false")], "connect-inject")
+    elif document.kind == "Service":
+        yield from _sync(document, data, map_at(values, "syncCatalog"), pods)
+    yield from _annotate(document, template)
+    yield from _annotate(document, data)
+    yield from _move_secrets(document, template)
+    text = "left out, because it seems to have a secret: move that to a Secret, or apply the object from your own file"
+    yield from [Note(source, path, text) for path, _ in secrets_in(data)] or [Manifest(rewritten(document.text, data))]
+
+
+def _obstacle(pod: MeshPod, objects: Sequence[Document]) -> str:
+    """Return why Kubernetes would refuse the pods, and what to do; or an empty string."""
+    template = pod_of(pod.document.data)
+    level = text_at(namespace_labels(objects, pod.document.namespace), "pod-security.kubernetes.io/enforce")
+    if not _SERVICE_NAME.fullmatch(pod.names[0]):
+        return f"no service can have its name: write another in {CHART}connect-service"
+    if flag_at(template, "spec", "hostNetwork"):
+        return "a pod in the mesh cannot have hostNetwork: remove that"
+    if text_at(template, "metadata", "annotations", f"{CHART_INJECT}-status"):
+        return "the pod has the chart's sidecars: take the manifest of its workload"
+    if pod.transparent and level in ("baseline", "restricted"):
+        return f"its namespace refuses NET_ADMIN: set {CHART}transparent-proxy to false (docs/upstreams.md)"
+    return ""
+
+
+def _annotate(document: Document, data: Tree, new: Iterable[Annotation | Note] = (), read: str = "") -> Iterator[Note]:
+    """Replace the chart's annotations. Yield a note for each whose name does not match `read`."""
+    old = map_at(data, "metadata", "annotations")
+    result = {key: value for key, value in old.items() if not key.startswith(CHART)}
+    yield from (
+        removal_note(document, key) for key in old if key not in result and not re.fullmatch(read, key[len(CHART) :])
+    )
+    for each in new:
+        if isinstance(each, Note):
+            yield each
+        elif each[1]:
+            result.setdefault(PREFIX + each[0], each[1])
+    if result != old:
+        data["metadata"] = map_at(data, "metadata") | {"annotations": result}
+
+
+def _set_account(pod: MeshPod, data: Tree, objects: Sequence[Document]) -> Iterator[Outcome]:
+    """Give the pod the ServiceAccount with the name of its service, so that rules and callers keep that name."""
+    document, name, old = pod.document, pod.names[0], account_of(data)
+    if not pod.services and pod.ports:
+        yield Note(document.source, "", f"no Service in the files selects the pods, so their service is {name}", False)
+    if name == old:
+        return
+    data["spec"].pop("serviceAccount", None)
+    data["spec"]["serviceAccountName"] = name
+    text = f"the pods get the ServiceAccount with their service's name: give it any roles and pull secrets of {old}"
+    yield Note(document.source, "serviceAccountName", text, needs_action=old != "default")
+    if ("ServiceAccount", document.namespace, name) not in ((each.kind, each.namespace, each.name) for each in objects):
+        yield Manifest(dump(document.neighbor("ServiceAccount", name)))
+
+
+def _sync(service: Document, data: Tree, sync: Tree, pods: Sequence[MeshPod]) -> Iterator[Outcome]:
+    old, key = map_at(data, "metadata", "annotations"), f"{CHART}service-sync"
+    by_default = flag_at(sync, "enabled") and all(flag_at(sync, each, default=True) for each in ("default", "toConsul"))
+    if f"{PREFIX}service" in old or not covers(sync, service.namespace):
+        return
+    if not flag_at(old, key, default=by_default):
+        yield from _annotate(service, data, [("service", "false")] if key in old else [], "service-sync")
+    elif any(service in pod.services for pod in pods):
+        yield Note(service.source, "", "it is not synced, because its pods register in the mesh", needs_action=False)
+    else:
+        yield from _annotate(service, data, service_annotations(service), OF_SERVICES)
+        settings = {"clientNamespaces": [service.namespace], "registerServices": True}
+        suffix = flag_at(sync, "addK8SNamespaceSuffix", default=True)
+        yield Carried(service.source, key, settings | {"serviceNamespaceSuffix": suffix})
+
+
+def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:
+    """Let environment variables take their secrets from a Secret."""
+    for container in (*list_at(data, "spec", "initContainers"), *list_at(data, "spec", "containers")):
+        secret = f"{document.name}-{text_at(container, 'name')}-env"
+        for variable in list_at(container, "env"):
+            name = text_at(variable, "name")
+            if "value" in dict(secrets_in(variable)):
+                del variable["value"]
+                variable["valueFrom"] = {"secretKeyRef": {"name": secret, "key": name}}
+                yield Note(
+                    document.source, name, f"a secret is never printed: create the Secret {secret} with these keys"
+                )
+            elif name == "CONSUL_HTTP_ADDR":
+                yield Note(document.source, name, "Consul has another address, with TLS and ACLs: see docs/outputs.md")

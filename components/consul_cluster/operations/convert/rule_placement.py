@@ -1,0 +1,84 @@
+"""Put each rule into a team's ConfigMap if docs/team-rules.md allows it, or else into `configEntries`."""
+
+import json
+from collections.abc import Iterator, Sequence
+
+from consul_cluster.consul.team_rules import RULES_LABEL, TEAM_KINDS
+from consul_cluster.operations.convert.chart_pods import MeshPod
+from consul_cluster.operations.convert.custom_resources import Rule
+from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
+from consul_cluster.operations.convert.trees import Tree, leaves, list_at, merged, text_at
+from consul_cluster.operations.convert.yaml_text import dump
+from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, INTENTIONS, SERVICE_KINDS
+
+# Resolvers, splitters and routers can define a service that has no pods.
+_ROUTING = SERVICE_KINDS[1:]
+
+
+def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[str]) -> Iterator[Outcome]:
+    """Yield the ConfigMaps and the settings for the rules. `public` has the services behind API gateways."""
+    last = {(rule.entry["Kind"], text_at(rule.entry, "Name")): rule for rule in written}
+    rules = [*last.values()]
+    for rule in written:
+        if rule not in rules:
+            yield Note(rule.document.source, "", "a later rule has the same kind and service, and wins: merge the two")
+    owners = _owners(rules, pods)
+    of_stack = _with_dependencies([rule for rule in rules if not _fits_team(rule, owners)], rules, public)
+    for rule in rules:
+        document, entry = rule
+        for pod in pods:
+            if {*pod.names[1:]} & {*_services(entry), *(text_at(each, "Name") for each in list_at(entry, "Sources"))}:
+                yield Note(document.source, "", f"it names a port of {pod.names[0]} as a service: use {pod.names[0]}")
+        if rule in of_stack:
+            yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
+            text = "it belongs in the stack's configEntries, because a team cannot own it (docs/convert.md)"
+            yield Note(document.source, "", text, needs_action=False)
+            continue
+        logins = [f"{document.namespace}/{name}" for name in sorted(_services(entry))]
+        yield Carried(document.source, "", {"teamRules": True, "serviceLogins": logins})
+        config_map = document.neighbor("ConfigMap", f"{entry['Name']}-{entry['Kind']}")
+        labelled = merged(config_map, {"metadata": {"labels": {RULES_LABEL: "true"}}})
+        data = {f"{entry['Kind']}.json": json.dumps(entry, indent=2) + "\n"}
+        yield Manifest(dump(labelled | {"data": data}, document.comments))
+    called = public | {name for kind, name in last if kind == INTENTIONS}
+    for pod in pods:
+        if pod.ports and not called & {pod.names[0], ANY_SERVICE}:
+            yield Note(pod.document.source, "", "no intention in the files allows calls to it", needs_action=False)
+
+
+def _services(entry: Tree) -> set[str]:
+    """Return an entry's own service, and those to which it leads."""
+    targets = (text_at(value) for keys, value in leaves(entry, in_lists=True) if keys[-1] == "Service")
+    return {text_at(entry, "Name"), *filter(None, targets)}
+
+
+def _owners(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> dict[str, set[str]]:
+    """Return the namespaces of each service. To reserve an unknown name could lock out its real owner."""
+    owners: dict[str, set[str]] = {}
+    for pod in pods:
+        owners.setdefault(pod.names[0], set()).add(pod.document.namespace)
+    namespaces = {pod.document.namespace for pod in pods}
+    for document, entry in rules:
+        if entry["Kind"] in _ROUTING and document.namespace in namespaces and len(_services(entry)) > 1:
+            owners.setdefault(text_at(entry, "Name"), {document.namespace})
+    return owners
+
+
+def _fits_team(rule: Rule, owners: dict[str, set[str]]) -> bool:
+    return (
+        rule.entry["Kind"] in TEAM_KINDS
+        and not rule.entry.keys() & {"Destination", "EnvoyExtensions"}
+        and all(owners.get(name) == {rule.document.namespace} for name in _services(rule.entry))
+    )
+
+
+def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[str]) -> list[Rule]:
+    """Return the stack's rules with those that they need: Consul validates them without the rules of teams."""
+    found = of_stack + [rule for rule in rules if text_at(rule.entry, "Name") in public]
+    # The loop also visits the rules that it appends.
+    for _, entry in found:
+        if entry["Kind"] in _ROUTING or any(list_at(each, "Permissions") for each in list_at(entry, "Sources")):
+            names = _services(entry)
+            needed = (rule for rule in rules if rule.entry["Kind"] in SERVICE_KINDS and rule not in found)
+            found += [rule for rule in needed if text_at(rule.entry, "Name") in names]
+    return found

@@ -1,0 +1,62 @@
+"""Read and combine nested maps and lists in which any value may have a wrong type."""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, cast
+
+Tree = dict[str, Any]
+Keys = tuple[str, ...]
+
+
+def at(value: object, *keys: str) -> Any:
+    """Return the value below the keys, or None."""
+    for key in keys:
+        value = map_at(value).get(key)
+    return value
+
+
+def map_at(value: object, *keys: str) -> Tree:
+    """Return the map below the keys, or an empty one."""
+    return cast("Tree", found) if isinstance(found := at(value, *keys), dict) else {}
+
+
+def list_at(value: object, *keys: str) -> list[Any]:
+    """Return the list below the keys, or an empty one."""
+    return cast("list[Any]", found) if isinstance(found := at(value, *keys), list) else []
+
+
+def text_at(value: object, *keys: str) -> str:
+    """Return the string, number or boolean below the keys as a string, or an empty one."""
+    found = at(value, *keys)
+    if isinstance(found, bool):
+        return str(found).lower()
+    return str(found).strip() if isinstance(found, str | int | float) else ""
+
+
+def flag_at(value: object, *keys: str, default: bool = False) -> bool:
+    """Return the boolean below the keys, as Go parses it. In the chart, "-" stands for the default."""
+    text = text_at(value, *keys).lower()
+    return default if text in ("", "-") else text in ("true", "t", "1")
+
+
+def leaves(value: Any, keys: Keys = (), *, in_lists: bool = False) -> Iterator[tuple[Keys, Any]]:
+    """Yield each value that has no keys of its own, after the keys that lead to it."""
+    items = {str(index): each for index, each in enumerate(list_at(value))} if in_lists else {}
+    children = map_at(value) or items
+    for key, child in children.items():
+        yield from leaves(child, (*keys, key), in_lists=in_lists)
+    if not children:
+        yield keys, value
+
+
+def nested(keys: Sequence[str], value: Any) -> Any:
+    """Return the maps that have a value below the keys."""
+    return {keys[0]: nested(keys[1:], value)} if keys else value
+
+
+def merged(first: Any, second: Any, *, joins_lists: bool = False) -> Any:
+    """Return the second value laid over the first, as Helm does."""
+    if map_at(first) and (map_at(second) or second == {}):
+        return first | {key: merged(first.get(key), each, joins_lists=joins_lists) for key, each in second.items()}
+    if joins_lists and list_at(first) and list_at(second):
+        return first + [each for each in second if each not in first]
+    return second

@@ -1,0 +1,152 @@
+"""Annotations, custom resources and routes of the chart."""
+
+import json
+import random
+from copy import deepcopy
+from typing import Any
+
+import pytest
+
+from consul_cluster.operations.convert.stack_config import problems_with
+from consul_cluster.operations.convert.trees import leaves
+from tests.support.conversions import Converted, pod, resource, service
+
+ACLS = "global: {acls: {manageSystemACLs: true}}"
+HTTP = resource("ServiceDefaults", "web", protocol="http")
+RULES = [
+    {"backendRefs": [{"name": "web"}], "matches": [{"path": {"type": kind, "value": f"/{kind}"}}]}
+    for kind in ("PathPrefix", "Exact")
+]
+PUBLIC = [
+    *(pod(), service(), HTTP),
+    resource(
+        "Gateway",
+        "api-gateway",
+        gatewayClassName="consul",
+        listeners=[{"port": 80, "protocol": "HTTP"}, {"port": 81, "protocol": "TCP"}],
+    ),
+    resource("HTTPRoute", "web", parentRefs=[{"name": "api-gateway"}], rules=RULES),
+    resource("TCPRoute", "db", parentRefs=[{"name": "api-gateway"}], rules=[{"backendRefs": [{"name": "db"}]}]),
+    resource(
+        "ServiceIntentions", "x", destination={"name": "web"}, sources=[{"name": "api-gateway", "action": "allow"}]
+    ),
+]
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "to_do"),
+    [
+        ({"transparent_proxy": "false"}, {"mesh": "true"}, ""),
+        ({"connect_service_upstreams": "db:5432,a.svc:2000"}, {"mesh": "transparent, db:5432, a:2000"}, ""),
+        ({"connect_service_upstreams": "db:5432:dc2"}, {}, "peer"),
+        ({"connect_service_upstreams": "db:8080"}, {}, "free port"),
+        ({"connect_service_port": "admin"}, {"port": "9090"}, ""),
+        (
+            {"connect_service": "web,rpc", "connect_service_port": "81,82"},
+            {"port": "port-81=81, port-82=82"},
+            "one service",
+        ),
+        ({"transparent_proxy_exclude_inbound_ports": "9090"}, {"open-ports": "9090"}, ""),
+        ({"service_metrics_port": "8080"}, {}, "open-ports"),
+        ({"service_tags": r"a\,b,$POD_NAME", "service_meta_v": "1"}, {"tags": "\na,b", "meta": "v=1"}, "variable"),
+        ({"sidecar_proxy_cpu_request": "2"}, {"envoy-resources": "requests.cpu=2, limits.cpu=2"}, ""),
+        ({"sidecar_proxy_cpu_request": "much"}, {}, "refused"),
+        ({"envoy_extra_args": "-l debug"}, {}, "envoy-extra-args"),
+    ],
+)
+def test_annotations(old: dict[str, str], new: dict[str, str], to_do: str) -> None:
+    result = Converted(ACLS, pod(**old))
+    assert result.annotations() == {"port": "8080", "mesh": "transparent", **new}
+    assert to_do in result.to_do if to_do else not result.to_do
+
+
+def test_the_service_keeps_its_name() -> None:
+    result = Converted(pod(), service("front"))
+    assert [result.named("Pod")["web"]["spec"]["serviceAccountName"]] == [*result.named("ServiceAccount")] == ["front"]
+    assert "write an intention" in result.to_do
+
+
+def test_the_defaults_of_the_values_apply() -> None:
+    values = "connectInject: {default: true, transparentProxy: {defaultEnabled: false}}\nsyncCatalog: {enabled: true}"
+    result = Converted(values, pod("db", connect_inject=""), pod(connect_inject="false"), service())
+    assert [result.annotations(name=name)["mesh"] for name in ("db", "web")] == ["true", "false"]
+    assert result.annotations("Service") == {"service": "true"}
+    assert result.config["serviceNamespaceSuffix"]
+    assert Converted(values, result.manifests).manifests == result.manifests
+
+
+def test_a_caller_of_a_second_port_lists_all_ports() -> None:
+    store = pod("store", connect_service="store,rpc", connect_service_port="7001,7002")
+    result = Converted(store, pod(connect_service_upstreams="rpc:1234"))
+    assert result.annotations()["mesh"] == "transparent, store:7001, store:7002"
+    assert "its own number" in result.to_do
+
+
+def test_a_team_owns_a_name_without_pods() -> None:
+    splits = [{"weight": 100, "service": "web", "namespace": "default", "requestHeaders": {"set": {"name": "a"}}}]
+    result = Converted(pod(), resource("ServiceSplitter", "all", splits=splits))
+    (text,) = result.named("ConfigMap")["all-service-splitter"]["data"].values()
+    assert json.loads(text)["Splits"] == [{"Weight": 100, "Service": "web", "RequestHeaders": {"Set": {"name": "a"}}}]
+    assert result.config["serviceLogins"] == ["shop/all", "shop/web"]
+
+
+def test_a_rule_of_the_stack_takes_its_dependencies_along() -> None:
+    result = Converted(pod(), HTTP, resource("ServiceRouter", "web", routes=[{"destination": {"service": "foreign"}}]))
+    assert [each["Kind"] for each in result.config["configEntries"]] == ["service-defaults", "service-router"]
+    assert not result.named("ConfigMap")
+
+
+def test_an_unknown_key_does_not_widen_an_intention() -> None:
+    sources = [{"name": "a", "partition": "other", "action": "allow"}]
+    result = Converted(pod(), resource("ServiceIntentions", "web", destination={"name": "web"}, sources=sources))
+    assert "service-intentions" not in result.printed
+    assert "spec.sources.0.partition" in result.to_do
+
+
+def test_routes_become_a_gateway() -> None:
+    result = Converted(*PUBLIC)
+    listeners = [{"port": 80, "routes": [{"path": "/PathPrefix", "service": "web"}]}, {"port": 81, "service": "db"}]
+    assert result.config["apiGateways"] == {"api": {"serviceType": "LoadBalancer", "listeners": listeners}}
+    assert result.config["configEntries"][1]["Sources"] == [{"Name": "api_gateway", "Action": "allow"}]
+    assert "spec.rules.1.matches.0.path.type" in result.to_do
+    assert {each["apiVersion"] for each in result.objects} == {"v1"}
+
+
+@pytest.mark.parametrize(
+    "metadata",
+    [
+        "\n  name: web\n  annotations:\n    # one\n    consul.hashicorp.com/connect-inject: 'true' # two",
+        " {name: web, # one\n  annotations: {consul.hashicorp.com/connect-inject: 'true'}} # two",
+        "\n  name: web # one\n  x: &a {consul.hashicorp.com/connect-inject: 'true'} # two\n  annotations: *a",
+        "\n  name: web # one\n  annotations:\n    <<: {consul.hashicorp.com/connect-inject: 'true'} # two",
+    ],
+)
+def test_comments_and_values_stay(metadata: str) -> None:
+    result = Converted(f"apiVersion: v1\nkind: Pod\nmetadata:{metadata}\nspec:\n  x: [0644, 'on', '1e3', '# no']\n")
+    assert result.annotations() == {"mesh": "transparent"}
+    assert result.named("Pod")["web"]["spec"]["x"] == [0o644, "on", "1e3", "# no"]
+    assert [result.manifests.count(each) for each in ("# one", "# two", "# no")] == [1, 1, 1]
+
+
+def test_only_changed_lines_differ() -> None:
+    head = "# Größe 📚\napiVersion: v1\nkind: Pod\nmetadata:\n  name:   web\n  annotations:\n    "
+    tail = " # a\n\nspec: { serviceAccountName: web }\n"
+    result = Converted(f"{head}consul.hashicorp.com/connect-inject: 'true'{tail}")
+    assert result.manifests == f"{head}consul-cluster/mesh: transparent{tail}"
+
+
+@pytest.mark.parametrize("seed", range(20))
+def test_damaged_objects_convert_once(seed: int) -> None:
+    choose = random.Random(seed).choice  # noqa: S311 - no secret
+    other = pod("db", {"env": [{"name": "TOKEN", "value": "x"}]}, sidecar_proxy_cpu_limit="1", service_tags="a")
+    objects = deepcopy([*PUBLIC, other, resource("ServiceResolver", "db", subsets={"a": {"filter": "b"}})])
+    for _ in range(5):
+        node: Any = choose(objects)
+        keys, _ = choose([*leaves(node, in_lists=True)])
+        *parents, last = (int(key) if key.isdigit() else key for key in keys[: choose(range(1, 9))])
+        for key in parents:
+            node = node[key]
+        node[last] = choose([None, True, 7, "", "a\nb", [], ["a"], {}, {"a": 1}])
+    result = Converted(*objects)
+    assert problems_with(result.config) == []
+    assert Converted(f"---\n{result.manifests}").manifests == result.manifests
