@@ -21,10 +21,10 @@ from consul_cluster.settings import Resources
 
 _ANNOTATIONS = "variables.annotations"
 
-_DECIMALS = r"(\.[0-9]{1,3})?"
-_AMOUNT = (
-    rf"(requests|limits)\.(cpu *= *([0-9]{{1,2}}{_DECIMALS}|[0-9]{{1,5}}m)|memory *= *[0-9]{{1,6}}{_DECIMALS}[MG]i?)"
-)
+# As in the settings, memory needs a unit unless it is a megabyte or more.
+_CPU = r"[0-9]{1,2}|[0-9]{0,2}\.[0-9]{1,3}|[0-9]{1,5}m"
+_MEMORY = r"([0-9]{1,6}|[0-9]{0,6}\.[0-9]{1,3})[MG]i?|[0-9]{4,9}(k|Ki)|[0-9]{7,12}"
+_AMOUNT = rf"(requests|limits)\.(cpu *= *({_CPU})|memory *= *({_MEMORY}))"
 
 
 def envoy_amounts(annotations: str) -> str:

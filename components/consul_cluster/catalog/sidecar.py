@@ -118,4 +118,4 @@ def sidecar_command() -> list[str]:
 
 def jq_program(*names: str, folder: Path = SCRIPTS) -> str:
     """Return the files with these names as one program."""
-    return "".join(without_comments((folder / name).read_text()) for name in names)
+    return "".join(without_comments((folder / name).read_text("utf-8")) for name in names)

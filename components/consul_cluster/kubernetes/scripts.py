@@ -47,15 +47,15 @@ def without_comments(text: str) -> str:
 
 def read_program(path: Path) -> str:
     """Return a shell program as a pod gets it. It must not contain `$$`, which Kubernetes replaces with `$`."""
-    start, _, rest = path.read_text().partition(_INCLUDE)
-    whole = re.sub(r"^\. (\S+)$", lambda line: (path.parent / line[1]).read_text(), rest, flags=re.MULTILINE)
+    start, _, rest = path.read_text("utf-8").partition(_INCLUDE)
+    whole = re.sub(r"^\. (\S+)$", lambda line: (path.parent / line[1]).read_text("utf-8"), rest, flags=re.MULTILINE)
     return without_comments(start) + with_library(whole)
 
 
 def with_library(code: str) -> str:
     """Return shell code after the paragraphs of the library that it uses. A change of the others restarts no pod."""
     code = without_comments(code)
-    paragraphs = filter(None, map(without_comments, LIBRARY.read_text().split("\n\n")))
+    paragraphs = filter(None, map(without_comments, LIBRARY.read_text("utf-8").split("\n\n")))
     by_name = {re.split("[(=]", paragraph)[0]: paragraph for paragraph in paragraphs}
     used: set[str] = set()
     texts = [code]

@@ -126,7 +126,7 @@ def envoy_bootstrap(
     tracing: Tracing, hold_seconds: int = _HOLD_SECONDS, reconnect_seconds: int = DEFAULT_RECONNECT_SECONDS
 ) -> dict[str, Any]:
     """Return the template of the bootstrap of an application's Envoy."""
-    text = Template((SCRIPTS / _BOOTSTRAP).read_text()).substitute(
+    text = Template((SCRIPTS / _BOOTSTRAP).read_text("utf-8")).substitute(
         hold=f"{hold_seconds}s",
         first_pause=f"{reconnect_seconds}s",
         longest_pause=f"{max(reconnect_seconds, _LONGEST_PAUSE_SECONDS)}s",

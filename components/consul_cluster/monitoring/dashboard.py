@@ -15,7 +15,7 @@ def dashboard_model(naming: Naming) -> dict[str, Any]:
 
     https://grafana.com/docs/grafana/latest/dashboards/build-dashboards/view-dashboard-json-model/
     """
-    model = json.loads(_DASHBOARD.read_text())
+    model = json.loads(_DASHBOARD.read_text("utf-8"))
     (namespace,) = (variable for variable in model["templating"]["list"] if variable["name"] == "namespace")
     namespace["current"] = {"text": naming.namespace, "value": naming.namespace}
     # Hash the names: Grafana allows 40 characters, and a namespace may have 63.

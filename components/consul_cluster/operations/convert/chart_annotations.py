@@ -4,7 +4,8 @@ import re
 from collections.abc import Iterator, Sequence
 
 from consul_cluster.catalog.annotation_rules import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT, TRANSPARENT, UPSTREAMS
-from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
+from consul_cluster.consul.agent_config import MESH_PORT, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.identity import OPEN_PORT_NAMES
 from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
 from consul_cluster.operations.convert.chart_values import in_form_of
 from consul_cluster.operations.convert.documents import Document
@@ -36,8 +37,7 @@ _ADVICE = (
     ("", "no annotation corresponds to it: do without it, or look for another way in docs/mesh.md", True),
 )
 
-_ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT))
-_MOST_OPEN_PORTS = 8
+_ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT), str(OUTBOUND_PORT))
 
 
 def removal_note(document: Document, key: str) -> Note:
@@ -91,7 +91,7 @@ def _open_ports(pod: MeshPod, old: Tree) -> Iterator[Annotation | Note]:
     # Metrics at the service's own port must not open a way around its intentions.
     for name, kept_closed in (("transparent-proxy-exclude-inbound-ports", ()), ("service-metrics-port", pod.ports)):
         for port in (port_number(template, item) for item in items_of(old, name)):
-            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) == _MOST_OPEN_PORTS:
+            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) == len(OPEN_PORT_NAMES):
                 yield Note(pod.document.source, CHART + name, closed)
             elif port not in opened:
                 opened.append(port)
@@ -167,9 +167,13 @@ def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Ann
                 yield Note(source, key, f"{other.names[0]} has several ports: call each at 127.0.0.1 by its own number")
             wanted = [each for each in wanted if each[0] not in other.names]
             wanted += [(other.names[0], port) for port in other.ports if port]
+    several = {other.names[0] for other in pods if other.ports[1:]}
     by_port: dict[str, str] = {}
     for name, port in wanted:
-        if 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *_ENVOY_PORTS) and name != "consul":
+        # With two ports, the annotation would name two ports of the service.
+        if name not in several and any(each.startswith(f"{name}:") for each in by_port.values()):
+            yield Note(source, key, f"{name} is there twice: call it at the first port")
+        elif 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *_ENVOY_PORTS) and name != "consul":
             by_port[port] = f"{name}:{port}"
         else:
             yield Note(source, key, f"{name}:{port} is refused: add it to {MESH}, with a free port from 1024 on")

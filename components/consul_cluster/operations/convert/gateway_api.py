@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from fnmatch import fnmatchcase
 
 from consul_cluster.operations.convert.chart_pods import MeshPod
 from consul_cluster.operations.convert.documents import Document
@@ -56,7 +57,15 @@ def convert_gateway(
     yield from (Note(source, path, "apiGateways has no such key: see docs/gateways.md") for path in unknown)
     routes = [each for each in objects if parents(each, gateway)]
     for route in routes:
-        if not any(_attaches(route, gateway, listener) for listener in listeners):
+        admitting = [listener for listener in listeners if _attaches(route, gateway, listener)]
+        for key in (key for key in ("labels", "annotations") if at(route.data, "metadata", key)):
+            yield Note(route.source, f"metadata.{key}", "a route has no labels or annotations", needs_action=False)
+        for index, host in enumerate(map(text_at, list_at(route.data, "spec", "hostnames"))):
+            if admitting and not any(_covers(listener, host) for listener in admitting):
+                yield Note(
+                    route.source, f"spec.hostnames.{index}", "no listener has this host: write it in apiGateways"
+                )
+        if not admitting:
             yield Note(route.source, "", "no listener for HTTP or TCP admits the route: write it in apiGateways")
         for index, rule in enumerate(list_at(route.data, "spec", "rules")):
             text = "a rule with more than a prefix and a Service is left out: write an http-route (docs/gateways.md)"
@@ -96,6 +105,10 @@ def _attaches(route: Document, gateway: Document, listener: Tree) -> bool:
     return admitted and chosen and route.kind == _ROUTE_KINDS.get(text_at(listener, "protocol"))
 
 
+def _covers(listener: Tree, host: str) -> bool:
+    return fnmatchcase(host, text_at(listener, "hostname") or "*")
+
+
 def _targets(route: Document, listener: Tree, pods: Sequence[MeshPod]) -> Iterator[Tree]:
     in_consul = {(each.namespace, each.name): pod.names[0] for pod in pods for each in pod.services}
     own = text_at(listener, "hostname")
@@ -105,5 +118,5 @@ def _targets(route: Document, listener: Tree, pods: Sequence[MeshPod]) -> Iterat
         for backend in () if _others(rule, _OF_RULE) else list_at(rule, "backendRefs"):
             name = text_at(backend, "name")
             service = in_consul.get((text_at(backend, "namespace") or route.namespace, name), name)
-            for host in (each for each in hosts if each.endswith(own.removeprefix("*"))):
+            for host in (each for each in hosts if _covers(listener, each)):
                 yield from ({**({"host": host} if host else {}), "path": path, "service": service} for path in paths)

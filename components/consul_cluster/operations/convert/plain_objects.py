@@ -60,6 +60,10 @@ def convert_object(
         yield from _sync(document, data, map_at(values, "syncCatalog"), pods)
     yield from _annotate(document, template)
     yield from _annotate(document, data)
+    annotations = map_at(template, "metadata", "annotations")
+    if MESH in annotations and flag_at(values, "connectInject", "default"):
+        # While both clusters run, the chart would add a second Envoy.
+        annotations[CHART_INJECT] = "false"
     yield from _move_secrets(document, template)
     text = "left out, because it seems to have a secret: move that to a Secret, or apply the object from your own file"
     yield from [Note(source, path, text) for path, _ in secrets_in(data)] or [Manifest(rewritten(document.text, data))]

@@ -20,6 +20,8 @@ from consul_cluster.settings.problems import NOT_SHOWN
 # What a stack's file has in any case.
 _REQUIRED = {"environment": "development", "storageClass": "standard"}
 
+_STORAGE_GUESS = "Check the name with kubectl get storageclass. Leave storageClass out if the stack has storageNodes"
+
 # Keys of Consul's configuration for the features that stay out, and the chart's value for each.
 _UNSUPPORTED = {
     **dict.fromkeys(("ca_provider", "ca_config"), "global.secretsBackend"),
@@ -46,8 +48,8 @@ def stack_config(parts: Sequence[Carried]) -> tuple[str, list[Note]]:
             above = comments.setdefault(next(iter(part.settings)), [])
             above += [each for each in part.comments if each not in above]
     if "storageClass" not in config:
-        text = "the files name no StorageClass: unless the stack has storageClass or storageNodes, pass --storage-class"
-        notes.append(Note("", "", text, needs_action=False))
+        config["storageClass"], comments["storageClass"] = _REQUIRED["storageClass"], [f"# {_STORAGE_GUESS}"]
+        notes.append(Note("", "", f"the files name no StorageClass. {_STORAGE_GUESS}", needs_action=False))
     keys = [entry.key for entry in Settings.entries() if entry.key in config]
     block = "".join(dump({f"{PROJECT}:{key}": config[key]}, comments.get(key, ())) for key in keys)
     return f"config:\n{indent(block, '  ')}", notes

@@ -24,10 +24,8 @@ def test_the_example_needs_no_edit() -> None:
     settings, manifests = convert("--settings", *EXAMPLE), convert("--manifests", *EXAMPLE).stdout
     assert settings.exit_code == 0
     assert convert(*EXAMPLE).stdout == f"{settings.stdout}---\n{manifests}"
-    dev, new = (
-        yaml.safe_load(text)["config"] for text in ((PROJECT_DIR / "Pulumi.dev.yaml").read_text(), settings.stdout)
-    )
-    assert Settings(**{key.partition(":")[2]: value for key, value in (dev | new).items()}).team_rules
+    config = yaml.safe_load(settings.stdout)["config"]
+    assert Settings(**{key.partition(":")[2]: value for key, value in config.items()}).team_rules
     assert "# one may fail\n  consul-cluster:serverReplicas: 3" in settings.stdout
     assert "consul.hashicorp.com" not in manifests
     assert re.findall("# .*", manifests) == re.findall("# .*", EXAMPLE[0].read_text())

@@ -40,6 +40,7 @@ PUBLIC = [
         ({"connect_service_upstreams": "db:5432,a.svc:2000"}, {"mesh": "transparent, db:5432, a:2000"}, ""),
         ({"connect_service_upstreams": "db:5432:dc2"}, {}, "peer"),
         ({"connect_service_upstreams": "db:8080"}, {}, "free port"),
+        ({"connect_service_upstreams": "db:5432,db:5433"}, {"mesh": "transparent, db:5432"}, "twice"),
         ({"connect_service_port": "admin"}, {"port": "9090"}, ""),
         (
             {"connect_service": "web,rpc", "connect_service_port": "81,82"},
@@ -70,6 +71,7 @@ def test_the_defaults_of_the_values_apply() -> None:
     values = "connectInject: {default: true, transparentProxy: {defaultEnabled: false}}\nsyncCatalog: {enabled: true}"
     result = Converted(values, pod("db", connect_inject=""), pod(connect_inject="false"), service())
     assert [result.annotations(name=name)["mesh"] for name in ("db", "web")] == ["true", "false"]
+    assert {result.annotations(name=name)["consul.hashicorp.com/connect-inject"] for name in ("db", "web")} == {"false"}
     assert result.annotations("Service") == {"service": "true"}
     assert result.config["serviceNamespaceSuffix"]
     assert Converted(values, result.manifests).manifests == result.manifests
@@ -150,3 +152,14 @@ def test_damaged_objects_convert_once(seed: int) -> None:
     result = Converted(*objects)
     assert problems_with(result.config) == []
     assert Converted(f"---\n{result.manifests}").manifests == result.manifests
+
+
+def test_a_host_that_no_listener_has_is_named():
+    listener = {"port": 80, "protocol": "HTTP", "hostname": "shop.test"}
+    gateway = resource("Gateway", "door", gatewayClassName="consul", listeners=[listener])
+    route = resource(
+        "HTTPRoute", "web", parentRefs=[{"name": "door"}], rules=RULES, hostnames=["shop.test", "myshop.test"]
+    )
+    result = Converted(pod(), service(), gateway, route)
+    assert "spec.hostnames.1" in result.to_do
+    assert "myshop" not in str(result.config)

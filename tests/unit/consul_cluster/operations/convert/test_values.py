@@ -44,7 +44,7 @@ INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"
 )
 def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
     result = Converted(values)
-    assert (result.config, result.to_do) == ({"environment": "development", **settings}, "")
+    assert (result.config, result.to_do) == ({"environment": "development", "storageClass": "standard", **settings}, "")
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
 )
 def test_other_values_are_named(values: str, reason: str) -> None:
     result = Converted(values, production=True)
-    assert result.config == {"environment": "production"}
+    assert result.config == {"environment": "production", "storageClass": "standard"}
     assert reason in result.to_do
 
 

@@ -1,0 +1,71 @@
+"""What `consul-cluster convert` prints runs without an edit: docs/convert.md."""
+
+import subprocess
+import sys
+from collections import Counter
+
+import pytest
+
+from tests.support.applications import tried, workload
+from tests.support.consul import Consul, wait_for
+from tests.support.conversions import Converted, pod
+from tests.support.mesh import call, one_of
+from tests.support.sites import explained
+from tests.support.stack import PROJECT_DIR, Stack
+from tools import toolchain
+
+ANSWERS = {f"page details reviews-{version} ratings" for version in ("v1", "v2")}
+
+
+def converted(part):
+    command = [sys.executable, "-m", "consul_cluster.operations", "convert", "--namespace=shop", part]
+    return subprocess.check_output([*command, *PROJECT_DIR.glob("examples/convert/*.yaml")], text=True)
+
+
+@pytest.fixture(scope="module")
+def stack(cluster, tmp_path_factory):
+    cluster.add_provisioner()
+    cluster.load_image(toolchain.envoy_image())
+    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
+    stack.settings_file.write_text(stack.settings_file.read_text() + converted("--settings"))
+    stack.preview()
+    stack.up()
+    return stack
+
+
+@pytest.fixture(scope="module")
+def shop(stack):
+    return Consul(stack.kubeconfig, "shop")
+
+
+def test_four_services_at_one_port_run_with_their_intentions_and_their_splitter(stack, shop):
+    def pages(count):
+        return Counter(call(shop, "deployment/page", f"127.0.0.1:9080/[1-{count}]").splitlines())
+
+    shop.kubectl("apply", "--warnings-as-errors", "--filename=-", stdin=converted("--manifests"))
+    shop.kubectl("rollout", "status", "deployments", timeout=300)
+    wait_for("both versions", lambda: pages(10).keys() == ANSWERS)
+    assert pages(50).keys() == ANSWERS
+    assert call(shop, "deployment/page", "ratings:9080").startswith("curl: (")
+    page = f"shop/{one_of(shop, 'page')['metadata']['name']}"
+    assert "2 of the 2 instances of reviews" in explained(stack, page, "reviews")
+    assert "intentions of ratings in a ConfigMap in shop" in explained(stack, page, "ratings", check=False)
+    # Without the splitter, both versions would answer too.
+    splitter = shop.kubectl("get", "configmap/reviews-service-splitter", "--output=yaml")
+    shop.kubectl("replace", "--filename=-", stdin=splitter.replace(": 50,", ": 100,", 1).replace(": 50,", ": 0,", 1))
+    wait_for("the first version alone", lambda: [*pages(30)] == [min(ANSWERS)])
+
+
+@pytest.mark.parametrize(
+    "annotations",
+    [
+        {"transparent_proxy": "false", "connect_service_upstreams": "db:5432,a.svc:2000"},
+        {"connect_service": "web,rpc", "connect_service_port": "8080,admin", "connect_service_upstreams": "db:15001"},
+        {"transparent_proxy_exclude_inbound_ports": "9090,80", "service_tags": r"a\,b,c", "service_meta_v": "1"},
+        {"sidecar_proxy_cpu_request": ".4", "sidecar_proxy_memory_limit": "131072Ki"},
+    ],
+    ids=str,
+)
+def test_kubernetes_admits_converted_annotations(shop, annotations):
+    made = Converted(pod(container={"image": "web"}, **annotations)).named("Pod")["web"]
+    assert "created" in tried(shop, workload("Deployment", made), "--warnings-as-errors")
