@@ -46,7 +46,7 @@ def test_four_services_at_one_port_run_with_their_intentions_and_their_splitter(
     shop.kubectl("rollout", "status", "deployments", timeout=300)
     wait_for("both versions", lambda: pages(10).keys() == ANSWERS)
     assert pages(50).keys() == ANSWERS
-    assert call(shop, "deployment/page", "ratings:9080").startswith("curl: (")
+    assert call(shop, "deployment/page", "ratings:9080").startswith(("curl: (28)", "curl: (52)", "curl: (56)"))
     page = f"shop/{one_of(shop, 'page')['metadata']['name']}"
     assert "2 of the 2 instances of reviews" in explained(stack, page, "reviews")
     assert "intentions of ratings in a ConfigMap in shop" in explained(stack, page, "ratings", check=False)

@@ -18,6 +18,11 @@ NODES: list[dict[str, Any]] = [
     {"Node": "node-1-virtual", "NodeMeta": {"synthetic-node": "true"}, "Service": {"Service": "injected"}},
     {"Node": "mainframe", "Service": {"Service": "payroll"}},
 ]
+ENTRIES = [
+    {"Kind": "service-defaults", "Name": "api", "Protocol": "http"},
+    {"Kind": "service-splitter", "Name": "api", "Splits": [{"Weight": 100}]},
+    {"Kind": "service-intentions", "Name": "*", "Sources": [{"Name": "web", "Action": "allow"}]},
+]
 
 
 def run(stack: Stack, folder: Path, *texts: str) -> None:
@@ -63,12 +68,16 @@ def test_the_data_of_the_chart_moves_without_its_own(stack: Stack, consul: Consu
         for node in NODES:
             change_catalog(old, "consul-server-0", "register", node)
         old.consul("acl", "token", "create", "-description=shop", "-service-identity=shop", pod="consul-server-0")
+        for entry in ENTRIES:
+            old.consul("config", "write", "-", pod="consul-server-0", stdin=json.dumps(entry))
         run(stack, tmp_path, "export CONSUL_HTTP_TOKEN")
         printed = consul_cluster(stack, "restore", stack.name, tmp_path / "old.snap", "--yes")
     assert "if they still run: 2\n  ! injected\n  ! synced\n" in printed
     assert {"payroll", "synced", "injected"} & {*consul.consul("catalog", "services").split()} == {"payroll"}
 
-    run(stack, tmp_path, "new_consul() {", "new_consul acl auth-method delete")
+    assert all(consul.api(f"config/{entry['Kind']}") for entry in ENTRIES)
+    run(stack, tmp_path, "new_consul() {", "new_consul config delete", "new_consul acl auth-method delete")
+    assert not any(consul.api(f"config/{entry['Kind']}") for entry in ENTRIES)
     policies, tokens = (json.loads(consul.consul("acl", kind, "list", "-format=json")) for kind in ("policy", "token"))
     assert not [policy["Name"] for policy in policies if "agent-token" in policy["Name"] or "anon" in policy["Name"]]
     others = {token["Description"]: token["AccessorID"] for token in tokens if "consul-cluster" not in str(token)}

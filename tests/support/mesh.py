@@ -183,9 +183,11 @@ def running_example(namespace: Consul, path: str) -> Generator[None]:
     """Run the Deployments of a file or a folder below examples/."""
     files = f"--filename={EXAMPLES.parent / path}"
     namespace.kubectl("apply", files)
-    namespace.kubectl("rollout", "status", "deployments")
-    yield
-    namespace.kubectl("delete", files, "--cascade=foreground")
+    try:
+        namespace.kubectl("rollout", "status", "deployments")
+        yield
+    finally:
+        namespace.kubectl("delete", files, "--cascade=foreground")
 
 
 def rules(name: str, *entries: dict[str, Any]) -> dict[str, Any]:

@@ -35,7 +35,7 @@ OPEN_PORTS = f"{PREFIX}open-ports"
 ENVOY_RESOURCES = f"{PREFIX}envoy-resources"
 
 TRANSPARENT = "transparent"
-"""The item of MESH with which all calls of a pod pass Envoy."""
+"""The item of MESH that asks for a transparent proxy."""
 
 CONTAINERS = f"{PREFIX}containers"
 """The annotation in which the admission policy describes the pod's containers: containers.py."""
@@ -258,9 +258,11 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Validation]:
     # A copy of a pod keeps its aliases, while Envoy takes each address from the position in the annotation.
     aliases = "variables.pod.spec.?hostAliases.orValue([]).filter(each, each.ip.startsWith('127.0.1.'))"
     ours = "each.?hostnames.orValue([]).exists(name, name.contains('.svc.'))"
-    aliased = f"{aliases}.map(each, {ours}, string(each.hostnames[0].split('.')[0]))"
+    aliased = f"{aliases}.map(each, {ours}, string(each.hostnames[0].split('.')[0] + ' ' + each.ip))"
+    wanted = "names.map(name, name + ' 127.0.1.' + string(names.indexOf(name) + 1))"
+    fits = f"[variables.named.map(item, string(item[0]))].all(names, sets.equivalent({aliased}, {wanted}))"
     yield rule(
-        f"request.kind.kind != 'Pod' || size({aliased}) == 0 || {aliased} == variables.named.map(item, item[0])",
+        f"request.kind.kind != 'Pod' || size({aliased}) == 0 || {fits}",
         f"'hostAliases do not fit the annotation {UPSTREAMS}, so calls would reach other services. If the pod is a "
         "copy of another, remove its aliases of 127.0.1.*, and the containers and volumes consul-*'",
     )

@@ -27,7 +27,7 @@ _ENVOY = "/spec/initContainers/1"
 
 
 def mesh_patches(sidecar: Sidecar, cluster_domain: str) -> list[str]:
-    """Return the expressions, for a pod whose first init containers are the sidecars. The last one moves these."""
+    """Return the patches. The redirect comes last, because it shifts the sidecars' indexes."""
     _, envoy = manifest(sidecar.init_containers)
     return [*_usual_names(cluster_domain), _open_ports(), *_envoy_resources(envoy), _redirect(sidecar)]
 
@@ -43,9 +43,10 @@ def _usual_names(cluster_domain: str) -> list[str]:
     names = f"({namespace} == request.namespace ? [item[0]] : []) + {qualified}"
     alias = add(
         "'/spec/hostAliases/-'",
-        f"{{'ip': dyn('127.0.1.' + string(names.indexOf(item[0]) + 1)), 'hostnames': dyn({names})}}",
+        f"{{'ip': dyn('127.0.1.' + string(index + 1)), 'hostnames': dyn({names})}}",
     )
-    aliases = f"[{named}.map(item, item[0])].map(names, {named}.map(item, {alias}))[0]"
+    firsts = f"{named}.transformList(index, item, services.indexOf(item[0]) == index, {alias})"
+    aliases = f"[{named}.map(item, item[0])].map(services, {firsts})[0]"
     low = f"{named}.exists(item, int(item[size(item) - 1]) < 1024)"
     name = FIRST_UNPRIVILEGED_PORT["name"]
     own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{name}')"
@@ -78,7 +79,8 @@ def _envoy_resources(envoy: Any) -> list[str]:
     defaults = f"has(object.spec.resources) ? {literal(empty)} : {literal(empty | envoy['resources'])}"
     each = add(f"'{_ENVOY}/resources/' + item[0].replace('.', '/')", "item[1]")
     option = f"{_ENVOY}/command/{envoy['command'].index('--concurrency') + 1}"
-    threads = f"JSONPatch{{op: 'replace', path: '{option}', value: string(int({amount} + 0.9999))}}"
+    cores = f"{amount} == 0.0 ? 2 : int({amount} + 0.9999)"
+    threads = f"JSONPatch{{op: 'replace', path: '{option}', value: string({cores})}}"
     requests = f"string([{LEAST_REQUESTS}, int({amount} / {2.0**20}) * {REQUESTS_PER_MIB}].max())"
     layer = f"'layered_runtime: {{layers: [{{name: pod, static_layer: {{{REQUESTS_KEY}: ' + {requests} + '}}}}]}}'"
     limit = add(f"'{_ENVOY}/args'", f"['--config-yaml', {layer}]")

@@ -23,7 +23,7 @@ _ANNOTATIONS = "variables.annotations"
 
 # As in the settings, memory needs a unit unless it is a megabyte or more.
 _CPU = r"[0-9]{1,2}|[0-9]{0,2}\.[0-9]{1,3}|[0-9]{1,5}m"
-_MEMORY = r"([0-9]{1,6}|[0-9]{0,6}\.[0-9]{1,3})[MG]i?|[0-9]{4,9}(k|Ki)|[0-9]{7,12}"
+_MEMORY = r"([0-9]{1,6}|[0-9]{0,6}\.[0-9]{1,3})[MG]i?|[0-9]{4,9}(k|Ki)|[0-9]{7,12}|[0-9]{1,4}e[6-9]"
 _AMOUNT = rf"(requests|limits)\.(cpu *= *({_CPU})|memory *= *({_MEMORY}))"
 
 

@@ -25,7 +25,7 @@ _PERMISSIONS = [
 def rules_sync_program(settings: Settings) -> SyncProgram:
     """Return what the pods run. Pure."""
     environment = {
-        "MESH_NAMESPACES": " ".join(settings.mesh_namespaces),
+        "TEAM_NAMESPACES": " ".join(settings.mesh_namespaces),
         "SELECTOR": RULES_SELECTOR,
         "KINDS": ",".join(TEAM_KINDS),
         "STACK_MARK": MARK["managed-by"],

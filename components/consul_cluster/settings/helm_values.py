@@ -115,7 +115,20 @@ _BY_HAND = {
         "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/gateways.md)",
     ),
     "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
-    "image global.imageRegistry": ("image", "Bitnami's image does not fit: set image to a hashicorp/consul, not older"),
+    "image global.imageRegistry": (
+        "image",
+        "Bitnami's image is not supported: set image to hashicorp/consul, in the same or a later version",
+    ),
+    "connectInject.namespaceSelector": (
+        "meshNamespaces",
+        "the selector is not applied: convert only the manifests of the namespaces that it selects",
+    ),
+    "connectInject.cni": ("", "there is no CNI plug-in: allow NET_ADMIN, or list the upstreams (docs/upstreams.md)"),
+    "connectInject.aclBindingRuleSelector": ("serviceLogins", "any account may log in: reserve names in serviceLogins"),
+    "connectInject.envoyExtraArgs connectInject.sidecarProxy.concurrency": (
+        "",
+        "Envoy's options are fixed: for more threads, raise the CPU limit in envoyResources",
+    ),
 }
 
 # Values whose work the stack does without a setting.

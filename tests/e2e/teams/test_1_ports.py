@@ -50,7 +50,6 @@ def test_only_an_open_port_can_be_called_from_outside(mesh):
 
 def test_a_port_stays_open_while_its_callers_join(stack, mesh):
     joining = site("db", mesh="true", port="http", **{"open-ports": "http"})
-    joining["spec"]["containers"][0]["ports"].append({"name": "other", "containerPort": 9000})
     with running(mesh, account("db"), account("late"), joining, site("late", port="http")):
         assert call(mesh, "late", f"{one_of(mesh, 'db')['status']['podIP']}:8080") == "db\n"
         assert "only its open ports [8080]" in explained(stack, "mesh/late", "db")

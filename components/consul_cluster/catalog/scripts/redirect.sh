@@ -12,7 +12,7 @@ main() {
     case $POD_IP in *:*) iptables=ip6tables ;; esac
     set -- OUTPUT --table nat ! --out-interface lo --protocol tcp ! --dport 53 --match owner ! --gid-owner "$2" --jump REDIRECT --to-ports "$1"
     $iptables --check "$@" 2>/dev/null || $iptables --append "$@" ||
-        fail "Cannot redirect the pod's calls. The image needs $iptables for nftables, and so does the node's kernel: docs/transparent-proxy.md"
+        fail "Cannot redirect the pod's calls. The image needs $iptables, and the node's kernel needs nftables: docs/transparent-proxy.md"
 }
 
 main "$@"

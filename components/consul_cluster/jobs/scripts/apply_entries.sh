@@ -100,6 +100,7 @@ put_off_suspect() {
 evict_team_entry() {
     local kind entry
     for kind in router splitter resolver intentions defaults; do
+        [ "$kind" != intentions ] || grep -q 'L7 intentions' refusals || continue
         for entry in $(sort teams names names evicted | uniq -u | grep "^service-$kind/"); do
             grep -qF -e "/${entry#*/}:" -e "\"${entry#*/}\"" refusals && on_trial take delete "$entry" >/dev/null || continue
             echo "$entry" >>evicted

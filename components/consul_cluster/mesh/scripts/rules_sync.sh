@@ -1,6 +1,6 @@
 # Copy the teams' config entries from ConfigMaps to Consul, and report in Events: mesh/README.md, The rules sync.
 #   $1, $2, $3  team_entries.jq, team_changes.jq and team_events.jq
-#   MESH_NAMESPACES, SELECTOR  where the ConfigMaps are, and their labels. rounds.sh has further variables
+#   TEAM_NAMESPACES, SELECTOR  where the ConfigMaps are, and their labels. rounds.sh has further variables
 #   KINDS  the kinds of entries between commas, each after those on which it may depend
 #   TEAM_SERVICES  a word NAMESPACE/SERVICE for each service whose entries a team may write
 #   TEAM_MARK, STACK_MARK  `managed-by` in the Meta of the teams' entries, and of the stack's
@@ -26,12 +26,21 @@ make_plan() {
     jq "$ENTRIES" listed >declared && jq --null-input --raw-output --compact-output "$CHANGES" declared live >plan
 }
 
+# `is_refusal MESSAGE`: succeed if a write has failed because of its entry.
+is_refusal() {
+    case $1 in
+    *"No cluster leader" | *"leadership lost while committing log") return 1 ;;
+    "curl: (22)"*"error: "40[03]* | "curl: (22)"*"error: 500"*) ;;
+    *) return 1 ;;
+    esac
+}
+
 # `change SECONDS`: make the changes of the plan, and write a line `KIND/NAME REASON` into the file refusals for each that Consul refuses.
 change() {
     local entry method path body said
     sed 1d plan | while read -r entry method path body; do
         said=$(send "$method" "$path" "$body" --max-time "$1" 2>&1) && continue
-        case $said in "curl: (22)"*) ;; *) fail "$said" >&2 ;; esac
+        is_refusal "$said" || fail "$said" >&2
         printf '%s\n' "$entry $(one_line "${said#curl: (22)*: [0-9][0-9][0-9]}")"
     done >refusals
 }
@@ -40,6 +49,7 @@ change() {
 report() {
     local event
     pick "$(head -n 1 plan)" --rawfile refusals refusals "$EVENTS" >events || return
+    jq 'select(.type == "Warning")' events >warnings
     sort events reported reported | uniq -u | while read -r event; do
         pick "$event" '.firstTimestamp = (now | todate) | .lastTimestamp = .firstTimestamp' >dated
         call_kubernetes "/api/v1/namespaces/$NAMESPACE/events/$(pick "$event" .metadata.name)" --request PUT \
@@ -59,7 +69,7 @@ round() {
 # When the stack hands intentions over to a team, calls are denied until the next round.
 follow_intentions() {
     while sleep 1; do
-        ! grep -q '"Warning"' reported || { await_consul 'config/service-intentions?stale'; wake; }
+        [ ! -s warnings ] || { await_consul 'config/service-intentions?stale'; wake; }
     done
 }
 
@@ -73,7 +83,7 @@ serve() {
 main() {
     local namespace
     trap exit TERM
-    for namespace in $MESH_NAMESPACES; do serve "$namespace" & done
+    for namespace in $TEAM_NAMESPACES; do serve "$namespace" & done
     wait
 }
 

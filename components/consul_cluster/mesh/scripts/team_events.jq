@@ -12,7 +12,7 @@ def verdict($count):
 | ($items | map(select(.map == $map.name))) as $own
 | [
     ($own[] | "\(.key): \(.problem // "Consul refuses \(.id): \($reasons[.id] | values)")"),
-    # A deleted ConfigMap has no Events. One of the others needs its entry.
+    # A deleted ConfigMap cannot show an Event, so report its remaining entries on all others.
     ($removed[] | select(.map == $map.name or $maps[.map] == null) | "Consul cannot delete \(.id): \($reasons[.id] | values)")
 ]
 | verdict($own | length) + {

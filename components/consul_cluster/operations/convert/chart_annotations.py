@@ -147,7 +147,7 @@ def _envoy_resources(source: str, old: Tree, values: Tree) -> Iterator[Annotatio
             both = {resource: text_at(given, "requests", resource) or limit}
             given = merged(given, {"requests": both, "limits": both})
             yield Note(
-                source, f"{CHART}sidecar-proxy-*", "it exceeds envoyResources, so request and limit are equal", False
+                source, f"{CHART}sidecar-proxy-*", "the request would exceed the limit, so both are equal", False
             )
     yield "envoy-resources", ", ".join(f"{'.'.join(keys)}={value}" for keys, value in leaves(given))
 

@@ -64,9 +64,8 @@ def mesh_pod(document: Document, objects: Sequence[Document], values: Tree) -> M
     """Return what an object's pods are in the mesh; None if they are outside."""
     pod, inject = pod_of(document.data), map_at(values, "connectInject")
     annotations, account = map_at(pod, "metadata", "annotations"), account_of(pod)
-    joins = flag_at(annotations, CHART_INJECT, default=flag_at(inject, "default")) and covers(
-        inject, document.namespace
-    )
+    by_default = flag_at(inject, "default") and flag_at(inject, "enabled", default=True)
+    joins = flag_at(annotations, CHART_INJECT, default=by_default) and covers(inject, document.namespace)
     if not map_at(pod, "spec") or not (text_at(annotations, MESH) != "false" if MESH in annotations else joins):
         return None
     services = sorted(

@@ -75,7 +75,7 @@ def _convert_objects(objects: Sequence[Document], values: Tree) -> Iterator[Outc
             found = [*convert_resource(document, names)]
             rules += [each for each in found if isinstance(each, Rule)]
             yield from (each for each in found if isinstance(each, Note))
-        elif document.group == GATEWAY_GROUP:
+        elif document.group == GATEWAY_GROUP and document.kind != "Gateway":
             needless = document.kind.startswith("Reference") or "consul" in text_at(
                 document.data, "spec", "controllerName"
             )

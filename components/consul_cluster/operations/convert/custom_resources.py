@@ -108,7 +108,8 @@ def _translated(value: Any, keys: Keys, omitted: list[Keys]) -> Any:
     for key, each in map_at(value).items():
         if each is None or (key in ("namespace", "partition") and each == "default") or (key in _OMITTED and not each):
             continue
-        if key in _OMITTED:
+        # Without its namespace, "*" would stand for more services.
+        if key in _OMITTED and not (key == "namespace" and each != "*" and text_at(value, "name") == "*"):
             omitted.append((*keys, key))
         elif key.lower() in _KEYS:
             result[_KEYS[key.lower()]] = each if key in _VERBATIM else _translated(each, (*keys, key), omitted)

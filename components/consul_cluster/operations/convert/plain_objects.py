@@ -51,6 +51,8 @@ def convert_object(
         if MESH not in old:
             yield from _annotate(document, template, pod_annotations(pod, pods, values), OF_PODS)
             yield from _set_account(pod, template, objects)
+        if re.search(r"_CONNECT_SERVICE_(HOST|PORT)|\.virtual\.", document.text):
+            yield Note(source, "", "it uses the chart's variables or virtual names: call 127.0.0.1:PORT or the Service")
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
             yield Note(document.file, "", f"{text} (docs/transparent-proxy.md)", needs_action=False)

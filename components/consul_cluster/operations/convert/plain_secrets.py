@@ -8,16 +8,17 @@ from consul_cluster.operations.convert.yaml_text import comments, key_lines, loa
 from consul_cluster.settings.written_forms import UUID
 
 _WORD = (
-    r"(token|passw(or)?d|passphrase|[_-](pass|pwd)|secret([_-]?id)?|licen[sc]e|(?<![a-z])encrypt|authorization"
+    r"(token|passw(or)?d|passphrase|(?<![a-z])(?<!proxy_)pass|[_-]pwd|secret([_-]?id|_key_base)?"
+    r"|(consul|enterprise)[_ -]?licen[sc]e|(?<![a-z])encrypt|authorization"
     r"|initial_management|http_auth|(gossip|encrypt|encryption|api|access|private|secret|licen[sc]e)[_ -]?key)"
 )
 _NAME = re.compile(rf"{_WORD}(\.\d+)?$|\btokens\.", re.IGNORECASE)
 
 # Keys such as existingSecret, secretKey and auth-secret name a Secret, or a key in one.
-_REFERENCE = re.compile(r"(secretKey|(existing|tls|Tls|Pull|ca)Secret|/[\w-]*secret)$")
+_REFERENCE = re.compile(r"((?<!data\.)secretKey|/agent-inject-[\w.-]+|(existing|tls|Tls|Pull|ca)Secret|/[\w-]*secret)$")
 
 # A switch, a path or a variable.
-_HARMLESS = r"(true|false|yes|no|null|none)(?![\w-])|/[a-z]+/|[$<{\[]"
+_HARMLESS = r"(true|false|yes|no|null|none)(?![\w-])|/[a-z]+/|\$[({]|\$(?-i:[A-Z_][A-Z0-9_]*)\b|<[\w -]+>|[{\[](?!\w)"
 
 # A private key, a password in a URL, a gossip key, a licence, tokens of Vault and of HTTP, and `token = VALUE`.
 _FORM = re.compile(

@@ -26,14 +26,15 @@ def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[st
     of_stack = _with_dependencies([rule for rule in rules if not _fits_team(rule, owners)], rules, public)
     for rule in rules:
         document, entry = rule
-        for pod in pods:
-            if {*pod.names[1:]} & {*_services(entry), *(text_at(each, "Name") for each in list_at(entry, "Sources"))}:
-                yield Note(document.source, "", f"it names a port of {pod.names[0]} as a service: use {pod.names[0]}")
+        yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
         if rule in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
             text = "it belongs in the stack's configEntries, because a team cannot own it (docs/convert.md)"
             yield Note(document.source, "", text, needs_action=False)
             continue
+        if all(pod.names[0] != entry["Name"] for pod in pods):
+            text = "its name is reserved for this namespace: check that no other namespace runs this service"
+            yield Note(document.source, "", text, needs_action=False)
         logins = [f"{document.namespace}/{name}" for name in sorted(_services(entry))]
         yield Carried(document.source, "", {"teamRules": True, "serviceLogins": logins})
         config_map = document.neighbor("ConfigMap", f"{entry['Name']}-{entry['Kind']}")
@@ -44,6 +45,16 @@ def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[st
     for pod in pods:
         if pod.ports and not called & {pod.names[0], ANY_SERVICE}:
             yield Note(pod.document.source, "", "no intention in the files allows calls to it", needs_action=False)
+
+
+def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
+    """Yield why an entry does not fit a pod with several ports."""
+    name, callers = pod.names[0], list_at(entry, "Sources")
+    if {*pod.names[1:]} & {*_services(entry), *(text_at(each, "Name") for each in callers)}:
+        yield f"it names a port of {name} as a service: use {name}"
+    reads_http = "JWT" in entry or any(list_at(each, "Permissions") for each in callers)
+    if reads_http and pod.ports[1:] and entry["Name"] == name:
+        yield "with several ports, JWT is not checked and Permissions deny all calls: run a Deployment for each port"
 
 
 def _services(entry: Tree) -> set[str]:

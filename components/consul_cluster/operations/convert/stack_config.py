@@ -70,7 +70,7 @@ def _refusal(config: Tree, part: Tree) -> str:
 
 
 def problems_with(config: Tree) -> list[Problem]:
-    """Return what the preview of a new cluster refuses. The others of checks.py concern no converted setting."""
+    """Return what the preview of a new cluster refuses. The other checks in checks.py do not apply here."""
     texts = {key: value if isinstance(value, str) else json.dumps(value) for key, value in (_REQUIRED | config).items()}
     try:
         settings = Settings.parse(texts)

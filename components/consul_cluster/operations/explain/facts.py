@@ -10,12 +10,12 @@ from urllib.parse import quote
 from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.consul.gateway_warnings import wrong_host
 from consul_cluster.consul.service_entries import ServiceEntries
-from consul_cluster.consul.team_rules import sole_owners
+from consul_cluster.consul.team_rules import TEAM_MARK, sole_owners
 from consul_cluster.identity import ENVOY, OPEN_PORT_NAMES
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
-from consul_cluster.settings.mesh_rule_settings import PROXY_DEFAULTS, SERVICE_KINDS
+from consul_cluster.settings.mesh_rule_settings import INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 
 Json = Mapping[str, Any]
 
@@ -137,7 +137,6 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
         addresses = settings.get("externalServices", {}).get(name, ())
         problem = wrong_host(name, addresses, live_entries(server), tls=bool(link.get("caSecret")))
     meshed = next((each["Service"] for each in instances if "mesh-sync" in (each["Node"]["Meta"] or ())), None)
-    teams = sole_owners(settings["serviceLogins"], settings["meshNamespaces"]) if settings.get("teamRules") else {}
     return Upstream(
         name,
         targets,
@@ -151,8 +150,16 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
         cluster_ips=chain.get("ManualVirtualIPs") or (),
         ports=_ports(meshed) if meshed else (),
         open_ports=_open_ports(server, meshed["Meta"]) if meshed else (),
-        teams={service: team for service, team in teams.items() if service not in settings["intentions"]},
+        teams=_teams(server, settings) if settings.get("teamRules") else {},
     )
+
+
+def _teams(server: Server, settings: Json) -> dict[str, str]:
+    """Return the namespace of each service whose intentions a team can write."""
+    entries = server.call(f"config/{INTENTIONS}?stale")
+    taken = {each["Name"] for each in entries if each.get("Meta", {}).get("managed-by") != TEAM_MARK}
+    owners = sole_owners(settings["serviceLogins"], settings["meshNamespaces"])
+    return {service: team for service, team in owners.items() if service not in taken}
 
 
 def _ports(instance: Json) -> list[int]:

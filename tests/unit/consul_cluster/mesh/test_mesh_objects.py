@@ -32,7 +32,9 @@ def test_a_pod_serves_until_its_callers_have_reconnected() -> None:
     assert sidecar.lifecycle == {"pre_stop": {"sleep": {"seconds": 26}}}
 
 
-def test_only_envoys_ports_are_open() -> None:
+def test_only_envoys_ports_and_the_named_ones_are_open() -> None:
+    *_, opened = mesh_policy(Naming("consul", "home"), development(**MESH))["ingress"]
+    assert [each["port"] for each in opened["ports"]] == [f"consul-open-{index}" for index in range(8)]
     assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home", "home"]}
 
 

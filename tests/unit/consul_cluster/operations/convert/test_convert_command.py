@@ -90,6 +90,7 @@ def test_no_secret_is_printed(file: Any) -> None:
     result = Converted(file)
     assert HIDDEN not in result.printed
     assert any(note.source for note in result.notes)
+    assert "kind" not in file or "secret" in result.to_do.lower()
 
 
 def test_only_secrets_leave_the_environment() -> None:

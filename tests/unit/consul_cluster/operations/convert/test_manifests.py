@@ -9,6 +9,7 @@ import pytest
 
 from consul_cluster.operations.convert.stack_config import problems_with
 from consul_cluster.operations.convert.trees import leaves
+from consul_cluster.settings import Settings
 from tests.support.conversions import Converted, pod, resource, service
 
 ACLS = "global: {acls: {manageSystemACLs: true}}"
@@ -98,11 +99,12 @@ def test_a_rule_of_the_stack_takes_its_dependencies_along() -> None:
     assert not result.named("ConfigMap")
 
 
-def test_an_unknown_key_does_not_widen_an_intention() -> None:
-    sources = [{"name": "a", "partition": "other", "action": "allow"}]
+@pytest.mark.parametrize(("name", "key"), [("a", "partition"), ("*", "namespace")])
+def test_an_unknown_key_does_not_widen_an_intention(name, key):
+    sources = [{"name": name, key: "other", "action": "allow"}]
     result = Converted(pod(), resource("ServiceIntentions", "web", destination={"name": "web"}, sources=sources))
     assert "service-intentions" not in result.printed
-    assert "spec.sources.0.partition" in result.to_do
+    assert f"spec.sources.0.{key}" in result.to_do
 
 
 def test_routes_become_a_gateway() -> None:
@@ -150,6 +152,7 @@ def test_damaged_objects_convert_once(seed: int) -> None:
             node = node[key]
         node[last] = choose([None, True, 7, "", "a\nb", [], ["a"], {}, {"a": 1}])
     result = Converted(*objects)
+    Settings(**result.config).check_new_cluster()
     assert problems_with(result.config) == []
     assert Converted(f"---\n{result.manifests}").manifests == result.manifests
 
@@ -163,3 +166,23 @@ def test_a_host_that_no_listener_has_is_named():
     result = Converted(pod(), service(), gateway, route)
     assert "spec.hostnames.1" in result.to_do
     assert "myshop" not in str(result.config)
+
+
+@pytest.mark.parametrize(("name", "value"), [("DB_PASSWORD", "$2a$10$abc"), ("API_TOKEN", "{x9f"), ("PASS", "hunter2")])
+def test_an_unusual_secret_moves_and_a_licence_label_stays(name, value):
+    made = pod(container={"env": [{"name": name, "value": value}]})
+    made["metadata"]["labels"]["license"] = "MIT"
+    result = Converted(made)
+    assert value not in result.printed
+    assert "secretKeyRef" in result.manifests
+
+
+def test_what_would_work_differently_is_a_to_do():
+    several = pod(container={"args": ["db.virtual.consul"]}, connect_service="web,rpc", connect_service_port="81,82")
+    jwt = resource("ServiceIntentions", "web", destination={"name": "web"}, jwt={"providers": [{"name": "a"}]})
+    to_do = Converted("connectInject: {cni: {enabled: true}}", several, jwt).to_do
+    assert [text for text in ("JWT is not checked", "virtual names", "no CNI") if text not in to_do] == []
+
+
+def test_without_the_injector_no_pod_joins_by_default():
+    assert Converted("connectInject: {enabled: false, default: true}", pod(connect_inject="")).annotations() == {}
