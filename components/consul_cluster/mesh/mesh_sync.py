@@ -11,6 +11,7 @@ from consul_cluster.catalog.sidecar import jq_program
 from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import STATUS_PORT
+from consul_cluster.consul.mesh_entries import MARK
 from consul_cluster.identity import MESH_LABELS, MESH_SYNC
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
@@ -50,6 +51,7 @@ def create_mesh_sync(
         "NAMESPACES": " ".join(dict.fromkeys([*settings.mesh_namespaces, naming.namespace])),
         "MESH_NAMESPACES": ",".join(settings.mesh_namespaces),
         "KINDS": ",".join([*SERVICE_KINDS, INTENTIONS]),
+        "STACK_MARK": MARK["managed-by"],
         "SERVICE": pods_service(naming),
         "NODE_PREFIX": naming.mesh_node_prefix,
         "SERVERS": services.ui.spec.cluster_ip.apply(str),

@@ -14,7 +14,7 @@ SETTINGS = {
     "registerPods": True,
     "teamRules": True,
     "serviceLogins": ["mesh/db", "mesh/web", "mesh/stock", "books/back", "books/either"],
-    "intentions": {"stock": ["till"], "back": ["front"]},
+    "intentions": {"stock": ["till"], "back": ["front"], "store": ["caller"], "http-store": ["caller"]},
 }
 
 

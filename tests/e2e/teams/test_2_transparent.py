@@ -4,7 +4,18 @@ import pytest
 
 from tests.support.applications import account, application, tried, workload
 from tests.support.consul import wait_for
-from tests.support.mesh import CURL, allowing, call, one_of, rules, running_example, service_of
+from tests.support.mesh import (
+    CURL,
+    allowing,
+    call,
+    caller_and_stores,
+    no_call_fails,
+    one_of,
+    rules,
+    running_example,
+    service_of,
+    wait_for_answers,
+)
 from tests.support.pods import IDLE, running
 from tests.support.sites import explained, http_probe, site
 
@@ -60,6 +71,21 @@ def test_a_service_without_pods_leads_to_its_resolver(stack, books):
         assert "no Service with a cluster IP" in explain_front(stack, books, "either", check=False)
         with running(books, service_of("either")):
             wait_for("answer", lambda: call(books, FRONT, "either").startswith("back-"))
+
+
+def test_new_cluster_ips_drop_no_call_of_other_pods(consul, mesh, books):
+    def hashes():
+        return [entry["Meta"]["cluster-ips"] for entry in consul.api("config/proxy-defaults")]
+
+    with caller_and_stores(mesh, replicas=1):
+        wait_for_answers(mesh)
+        with no_call_fails(mesh):
+            # The ACL Job does this too.
+            consul.consul("config", "delete", "-kind=proxy-defaults", "-name=global")
+            before = wait_for("entry", hashes)
+            with running(mesh, service_of("store")):
+                wait_for("new hash", lambda: hashes() != before)
+    assert call(books, FRONT, "back:9080").startswith("back-")
 
 
 def test_a_rollout_drops_no_call(books):

@@ -22,8 +22,8 @@ def destination($own; $has_routes): . as $all
     | if any($names[]; . == $own) or $has_routes and ($names != [] or $all == []) then $own
       else $names | select(length == 1)[] end;
 
-# Consul forgets the addresses with the last instance and entry of a service, or by a restore. The version then changes.
-def version: "\(map(.CreateIndex) | max)-\(now / 600 | floor)";
+# Consul forgets the addresses with the last instance and entry of a service. The version then changes.
+def version: map(.CreateIndex) | min;
 
 [proxies] as $proxies
 | ($proxies | grouped("\(.namespace)/\(.pod)")) as $by_pod
