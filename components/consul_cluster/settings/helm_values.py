@@ -90,7 +90,7 @@ _BY_HAND = {
     "ui.metrics": ("uiMetricsUrl", "the cluster has another namespace: set uiMetricsUrl to Prometheus' full URL"),
     "ui.service service": (
         "",
-        "no Service exposes the UI, and it stays closed in production: use kubectl port-forward",
+        "the Service of the UI has only a cluster IP, and the UI stays closed in production: use kubectl port-forward",
     ),
     "ui.ingress ingress": (
         "ingressEnabled",

@@ -51,8 +51,9 @@ def convert_object(
         if MESH not in old:
             yield from _annotate(document, template, pod_annotations(pod, pods, values), OF_PODS)
             yield from _set_account(pod, template, objects)
-        if re.search(r"_CONNECT_SERVICE_(HOST|PORT)|\.virtual\.", document.text):
-            yield Note(source, "", "it uses the chart's variables or virtual names: call 127.0.0.1:PORT or the Service")
+        for used in re.findall(r"_CONNECT_SERVICE_(?:HOST|PORT)|\.virtual\b", document.text):
+            advice = "call a listed upstream at 127.0.0.1:PORT, and others by their Service"
+            yield Note(source, f"*{used}", f"it uses the chart's variables or virtual names: {advice}")
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
             yield Note(document.file, "", f"{text} (docs/transparent-proxy.md)", needs_action=False)

@@ -29,17 +29,23 @@ def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if name == facts.service:
         remedy = f"Add {name}:PORT to the annotation {MESH}, and call 127.0.0.1:PORT"
         return "a transparent proxy does not lead to the pod's own service", remedy
+    if not upstream.cluster_ips and not upstream.proxies and [each["Service"] for each in upstream.targets] == [name]:
+        remedy = f"Check the name: it is that of the pods' ServiceAccount. Run this command for a pod of {name}"
+        return f"{name} has no healthy instance in the mesh", remedy
     if not upstream.cluster_ips:
         return f"no Service with a cluster IP leads to {name}", (
-            "Check the name: it is that of the pods' ServiceAccount. Create a Service that selects only these pods, "
+            "Create a Service that selects only its pods, "
             f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: docs/transparent-proxy.md"
         )
     return f"Envoy sends calls for the cluster IP {', '.join(upstream.cluster_ips)} to {name}", ""
 
 
 def ports_step(facts: Facts, upstream: Upstream) -> tuple[str, str] | None:
-    """Return the text and the remedy of the step that judges calls to one of several ports; None without these."""
+    """Return the text and the remedy of the step that judges the port of a call; None if it does not matter."""
     name, listed = upstream.name, [int(each.rpartition(":")[2]) for each in addresses_of(facts.pod, upstream.name)]
+    if listed and facts.called_port not in (None, *listed, *upstream.ports[1:]):
+        text = f"the pod does not list {name} with the port {facts.called_port}"
+        return text, f"Call {' or '.join(addresses_of(facts.pod, name))}, or change the annotation"
     if len(upstream.ports) == 1 and len(listed) > 1:
         return f"the pod lists {name} several times, but {name} has one port", f"List {name} once: docs/ports.md"
     if len(upstream.ports) <= 1:

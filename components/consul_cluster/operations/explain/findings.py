@@ -63,7 +63,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
     yield Finding("sidecar", *_sidecar(facts))
     yield Finding("login", *_login(facts))
     checked = Finding("check", *_check(facts))
-    if checked.remedy and facts.upstream and facts.entries:
+    if checked.remedy and facts.upstream and facts.entries and not _envoy_waits(facts.pod):
         checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
@@ -221,13 +221,16 @@ def _cause(facts: Facts, check: Json) -> str:
 
 def _outside_application(facts: Facts, instance: str) -> tuple[str, str] | None:
     """Return why an instance in the mesh is critical, unless the application is the cause."""
-    started = {each["name"]: each.get("started") for each in facts.pod["status"]["initContainerStatuses"]}
-    if not started[ENVOY]:
+    if _envoy_waits(facts.pod):
         allow = f"Allow the pod to reach port {GRPC_TLS_PORT} of the servers, if its namespace has NetworkPolicies"
         return f"the Envoy of {instance} has not started", f"{allow}. Read its log: {logs(facts.pod, ENVOY)}"
     if pod_state(facts.pod) == READY:
         return f"the pod is ready, but the mesh sync has not made {instance} healthy", _REPAIR_SYNC
     return None
+
+
+def _envoy_waits(pod: Json) -> bool:
+    return any(each["name"] == ENVOY and not each.get("started") for each in pod["status"]["initContainerStatuses"])
 
 
 def _failing(entry: Json) -> list[Json]:
@@ -308,7 +311,9 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
             return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":
-            return f"{named} denies the call", "Change this intention: docs/intentions.md"
+            team = upstream.teams.get(intention["DestinationName"])
+            where = f" in its ConfigMap in {team}: docs/team-rules.md" if team else ": docs/intentions.md"
+            return f"{named} denies the call", f"Change this intention{where}"
         texts.append(f"{named} allows {'only some HTTP requests' if intention.get('Permissions') else 'the call'}")
     return "; ".join(texts) or "the peer decides", ""
 

@@ -77,6 +77,8 @@ def test_an_unready_pod_that_gets_calls_has_what_maintenance_needs() -> None:
         ("db:8080, db:9080", {"ports": [8080]}, "List db once"),
         ("db:8080", {"ports": [8080, 9080], "intentions": {"db": ALLOWED["db"] | {"Permissions": [{}]}}}, "Use Action"),
         ("db:8080", {"intentions": {"db": None}, "teams": {"db": "shop"}}, "in a ConfigMap in shop"),
+        ("db:8080", {"intentions": {"db": ALLOWED["db"] | {"Action": "deny"}}, "teams": {"db": "shop"}}, "ConfigMap"),
+        ("transparent", {"instances": 0, "proxies": 0}, "for a pod of db"),
         ("Transparent", {}, "Create a Service"),
         ("transparent", {"name": "web"}, "Add web:PORT"),
         ("transparent", {"name": "split", "cluster_ips": ["10.0.0.1"]}, "Add web to the list split"),
@@ -89,3 +91,8 @@ def test_advice_for_ports_teams_and_transparent_proxies(mesh, upstream, advice):
     assert advice in remedy(
         pod=pod, upstream=replace(Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, []), **upstream)
     )
+
+
+def test_a_port_that_the_pod_does_not_list_fails():
+    upstream = Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, [])
+    assert remedy(upstream=upstream, called_port=80).startswith("Call 127.0.0.1:5432")
