@@ -32,7 +32,8 @@ work() {
         failures=0
         until rm -f woken; said=$(round $((failures < 9 ? 3 + 3 * failures : 30)) 2>&1 </dev/null); do
             case $said in *"index is stale"*) back_off 0 1; continue ;; esac
-            echo "$1: a round has failed, trying again: $(one_line "$said" | cut -c -400)"
+            # A call with several URLs prints the earlier answers before the reason.
+            echo "$1: a round has failed, trying again: $(one_line "$said" | sed 's/\[[]{].*}]//' | cut -c -400)"
             rm -f ready
             back_off "$failures" 4
             failures=$((failures + 1))

@@ -81,6 +81,23 @@ def test_a_silent_api_removes_nothing(consul, mesh):
         wait_for("change", lambda: callers(consul, "db") == ["next"])
 
 
+def test_an_entry_returns_and_moves_between_config_maps_while_the_leader_is_replaced(consul, mesh):
+    def entries():
+        return [each for each in consul.api("config/service-intentions") if each["Name"] == "db"]
+
+    with running(mesh, rules("old", allowing("db", "web"))):
+        wait_for("entry", entries)
+        consul.consul("config", "delete", "-kind=service-intentions", "-name=db")
+        (before,) = wait_for("return", entries, 30)
+        consul.kubectl("delete", "pod", consul.leader(), "--wait=false")
+        with running(mesh, rules("new", allowing("db", "web"))):
+            mesh.kubectl("delete", "configmap/old")
+            (after,) = wait_for(
+                "move", lambda: [each for each in entries() if each["Meta"]["config-map"] == "mesh/new"]
+            )
+            assert after["CreateIndex"] == before["CreateIndex"]
+
+
 def test_entries_move_between_the_stack_and_a_team(stack, consul, mesh):
     with running(mesh, rules("own", allowing("db", "team"), allowing("stock", "team"))):
         wait_for("entry", lambda: callers(consul, "db") == ["team"])

@@ -14,6 +14,21 @@ def below($key): if type == "array" then .[] | below($key) else objects | to_ent
 def targets: (below("routes") | below("destination")), below("splits"), below("redirect"), (below("failover") | below("*") | ., below("targets"))
     | [.] | flatten[] | select([below("peer")] | . == [] or any(. == "" or . == null)) | below("service") | select(. != "" and . != null);
 
+# Consul passes these values on unchecked. The callers' Envoys would reject them, and could then miss updates for other services too.
+def number($key): first(below($key) | tonumber?) // 0;
+def balancer_problems: below("loadbalancer")
+    | (below("ringhashconfig") | values | select(number("maximumringsize") as $most | number("minimumringsize") | . < 1 or . > $most or $most > 8388608)
+        | "RingHashConfig needs a MinimumRingSize of 1 or more, and a MaximumRingSize from there to 8388608"),
+      (below("leastrequestconfig") | values | select(number("choicecount") < 2) | "LeastRequestConfig needs a ChoiceCount of 2 or more");
+def regex_problems: below("routes") | below("match") | .. | objects | below("pathregex", "regex") | strings | . as $regex
+    | select(test("\\(\\?(<?[=!]|>)|\\\\[1-9]") or (try ("" | test($regex | split("(?P<") | join("(?<")) | false) catch true))
+    | "\(shown) cannot be used; allowed: a regular expression of RE2, which has no lookaround and no backreference";
+def header_problems: (below("routes") | below("destination")), below("splits") | below("requestheaders", "responseheaders")
+    | (below("add", "set") | objects | to_entries[]), (below("remove") | {key: (.. | strings), value: ""})
+    | select((.key | test("\\A(?!host\\z)[-\\w.]+\\z"; "i") | not)
+        or (.value | tostring | test("\\A([^%[:cntrl:]]|%%|%[A-Z_0-9]+(\\([^)]*\\))?(:[0-9]+)?%)*\\z") | not))
+    | "the header \(.key | shown) cannot be changed; allowed: a name other than Host, and a value on one line, with %% for %";
+
 def not_own: "the service \(shown) does not belong to this namespace alone. Correct the name, or ask the stack's owner to add "
     + "\(env.NAMESPACE)/\(tostring | .[:80]) to serviceLogins";
 
@@ -24,7 +39,7 @@ def problems($own):
     elif value("kind") | IN(kinds[]) | not then "Kind = \(value("kind") | shown) cannot be used; allowed: \(kinds | join(", "))"
     elif value("name") | type != "string" or . == "*" then "Name = \(value("name") | shown) cannot be used; allowed: a service of this namespace"
     elif value("meta") // {} | type != "object" then "Meta must be a map"
-    else (value("name"), targets | select(IN($own[]) | not) | not_own),
+    else (value("name"), targets | select(IN($own[]) | not) | not_own), balancer_problems, regex_problems, header_problems,
         (keys[] | select(letters | IN("destination", "envoyextensions"))
             | "\(.) cannot be used, because it changes the proxies of others: move the entry to the stack's configEntries")
     end;
@@ -36,7 +51,10 @@ def normalized: with_entries(select(.key | letters | IN("kind", "name", "meta", 
 def parsed: try {json: (ltrimstr("\ufeff") | fromjson)}
     catch {problem: "it is not JSON\(match(" at line [0-9]+, column [0-9]+").string // ""): write JSON without comments, not YAML or HCL"};
 
-def items($own): parsed | if .problem then . else [.json] | flatten[] | first({problem: problems($own)}, {entry: normalized}) end;
+# Servers, the mesh sync and Envoys read these entries too.
+def limited: if length > 100000 then {problem: "it has \(length) characters; allowed: at most 100000"} else parsed end;
+
+def items($own): limited | if .problem then . else [.json] | flatten[] | first({problem: problems($own)}, {entry: normalized}) end;
 
 def without_duplicates: map(select(.problem)) + [map(select(.entry)) | group_by(.entry | [.Kind, .Name])[]
     | (.[:5] | map("\(.map)/\(.key)") | join(" and ")) as $places

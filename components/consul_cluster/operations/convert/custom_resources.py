@@ -51,7 +51,7 @@ _OMITTED = {
         "namespace": "Consul has one namespace here: check that the service's name is unique",
         "mode transparentProxy": "the transparent proxy has no options: check the pods (docs/transparent-proxy.md)",
         "expose mutualTLSMode allowEnablingPermissiveMutualTLS": "pods open ports by an annotation: see docs/ports.md",
-        "meshGateway peering": _PEERS,
+        "meshGateway peering": "it matters only with peers: if you have any, set peers (docs/peering.md)",
         "rateLimits prioritizeByLocality failoverPolicy": "it needs Consul Enterprise: do without it",
     }.items()
     for key in keys.split()
@@ -85,7 +85,9 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
         cause = "WAN federation is not supported" if "datacenter" in str(error) else "a key is not supported"
         yield Note(source, str(error), f"the rule is left out, because {cause}: correct or remove this key")
         return
-    yield from (Note(source, ".".join(keys), _OMITTED[keys[-1]]) for keys in omitted)
+    for keys in omitted:
+        usual = text_at(document.data, *keys) in ("strict", "transparent")
+        yield Note(source, ".".join(keys), _OMITTED[keys[-1]], needs_action=not usual)
     for key in ("labels", "annotations"):
         if map_at(document.data, "metadata", key):
             yield Note(source, f"metadata.{key}", "a rule has no labels or annotations", needs_action=False)

@@ -57,6 +57,7 @@ class Facts:
     and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
     /v1/health/service for the pod: more than one while it moves to another client. `namespaces` are those of all
     instances of its service. `called_port` is the upstream's port, if the question names one.
+    `rejections` counts the updates that Envoy has rejected.
     """
 
     settings: Json
@@ -69,6 +70,7 @@ class Facts:
     upstream: Upstream | None
     namespaces: Collection[str] = ()
     called_port: int | None = None
+    rejections: int = 0
 
 
 def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
@@ -95,7 +97,9 @@ def gather(server: Server, settings: Json, namespace: str, name: str, upstream: 
         namespaces = namespaces_of(server, service)
     except OperationError as error:
         raise OperationError(f"Consul does not answer: run consul-cluster status. {error}") from None
-    return Facts(settings, pod, sidecar, log, service, logins, entries, called, namespaces)
+    counters = ask_envoy(server, pod, "stats?format=json&filter=update_rejected") if clusters else None
+    rejections = sum(each.get("value", 0) for each in counters["stats"]) if counters else 0
+    return Facts(settings, pod, sidecar, log, service, logins, entries, called, namespaces, rejections=rejections)
 
 
 def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:

@@ -73,6 +73,9 @@ def _steps(facts: Facts) -> Iterator[Finding]:
             yield Finding("intention", *intention_step(facts.service, _with_own_name(facts, upstream)))
             if ports := ports_step(facts, upstream):
                 yield Finding("ports", *ports)
+            if facts.rejections:
+                remedy = f"Correct the config entry that its log names, and {_REPLACE}: {logs(facts.pod, ENVOY)}"
+                yield Finding("envoy", "Envoy has rejected an update, and may miss later ones", remedy)
             yield Finding("endpoints", *endpoints_step(facts.pod, upstream))
         else:
             yield Finding("upstream", *_outside_mesh(facts, upstream))

@@ -41,6 +41,20 @@ def written(entry, version="2", source="shop/rules"):
     return entry | {"Meta": {"managed-by": TEAM_MARK, "config-map": source, "config-map-version": version}}
 
 
+def router(regex="/", **headers):
+    route = {
+        "Match": {"HTTP": {"PathRegex": regex}},
+        "Destination": {"RequestHeaders": {"Set": headers, "Remove": ["x-a"]}},
+    }
+    return DB | {"Kind": "service-router", "Routes": [route]}
+
+
+def test_values_that_envoy_accepts_are_written():
+    ring = RESOLVER | {"LoadBalancer": {"RingHashConfig": {"MinimumRingSize": 8, "MaximumRingSize": "9"}}}
+    entries = [ring, router(r"(?i)/v(?P<n>\d+)/.*", share="100%%", old="%REQ(x-a)% %HOSTNAME%")]
+    assert plan({"a": entries})[1] == "Entries in effect: 2"
+
+
 def test_only_differences_are_written_in_the_order_of_dependency():
     assert plan({"a": DB}, written(DB)) == ([], "Entries in effect: 1")
     live = written(DB, "1"), written(WEB, source="shop/deleted"), written(DB | {"Name": "vault"}, source="bank/rules")
@@ -70,6 +84,11 @@ def test_an_entry_as_people_save_it(text):
         (RESOLVER | {"Failover": {"*": {"Targets": [{"Service": "vault"}]}}}, '"vault" does not belong'),
         (DB | {"Kind": "service-router", "Routes": [{"Destination": {"Service": "vault"}}]}, '"vault" does not belong'),
         (DB | {"Kind": "service-splitter", "Splits": [{"Service": "vault"}]}, '"vault" does not belong'),
+        (RESOLVER | {"LoadBalancer": {"RingHashConfig": {"MinimumRingSize": 1024}}}, "MaximumRingSize"),
+        (RESOLVER | {"LoadBalancer": {"LeastRequestConfig": {"ChoiceCount": 1}}}, "2 or more"),
+        *((router(regex), "RE2") for regex in ("/a(", "*", "/(?!a)")),
+        *((router(**{name: value}), "cannot be changed") for name, value in (("host", "a"), ("share", "100%"))),
+        (DB | {"Meta": {"a": "b" * 100000}}, "at most 100000"),
         ([DB, DB], "keep one"),
     ],
 )
@@ -90,7 +109,10 @@ def test_the_entries_of_others_stay(meta, message):
 
 def test_the_event_has_consuls_reasons():
     _, said = plan({"a": DB}, written(WEB), refusals="service-defaults/db too long\nservice-defaults/web in use\n")
-    assert said == "a: Consul refuses service-defaults/db: too long\nConsul cannot delete service-defaults/web: in use"
+    assert said.splitlines() == [
+        "a: Consul refuses service-defaults/db: too long",
+        "the removed entry service-defaults/web stays until no other needs it: in use",
+    ]
 
 
 KEYS = st.sampled_from(["Name", "name", "Kind", "Meta", "Routes", "Redirect", "Failover", "Service", "Peer", ""])

@@ -96,3 +96,7 @@ def test_advice_for_ports_teams_and_transparent_proxies(mesh, upstream, advice):
 def test_a_port_that_the_pod_does_not_list_fails():
     upstream = Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, [])
     assert remedy(upstream=upstream, called_port=80).startswith("Call 127.0.0.1:5432")
+
+
+def test_an_envoy_that_has_rejected_an_update_must_be_replaced():
+    assert "replace the pod" in remedy(upstream=Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, []), rejections=1)
