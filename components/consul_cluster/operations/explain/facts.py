@@ -75,18 +75,14 @@ class Facts:
 
 def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
     """Return the facts about a pod. Raises OperationError if there is no such pod, or if Consul does not answer."""
-
-    def kubectl(*arguments: str) -> str:
-        return run(["kubectl", "--namespace", namespace, *arguments], timeout_seconds=server.timeout_seconds)
-
-    found = kubectl("get", "pod", name, "--ignore-not-found", "--output=json")
-    if not found:
+    if not (pod := read_object(server, namespace, "pod", name)):
         raise OperationError(f"There is no pod {namespace}/{name}. List the pods: kubectl -n {namespace} get pods")
-    pod, sidecar = json.loads(found), container_name(server.naming)
+    sidecar = container_name(server.naming)
     log = ""
     # This fails if the container has not started.
     with suppress(OperationError):
-        log = kubectl("logs", name, f"--container={sidecar}", "--tail=1").strip()
+        command = ["kubectl", "--namespace", namespace, "logs", name, f"--container={sidecar}", "--tail=1"]
+        log = run(command, timeout_seconds=server.timeout_seconds).strip()
     clusters = envoy_clusters(server, pod) if upstream and ENVOY in init_containers(pod) else None
     try:
         logins = _logins(server, namespace, name) if settings["aclEnabled"] else []
@@ -100,6 +96,12 @@ def gather(server: Server, settings: Json, namespace: str, name: str, upstream: 
     counters = ask_envoy(server, pod, "stats?format=json&filter=update_rejected") if clusters else None
     rejections = sum(each.get("value", 0) for each in counters["stats"]) if counters else 0
     return Facts(settings, pod, sidecar, log, service, logins, entries, called, namespaces, rejections=rejections)
+
+
+def read_object(server: Server, namespace: str, kind: str, name: str) -> Json:
+    """Return an object of Kubernetes; empty if there is none. Raises OperationError if kubectl fails."""
+    command = ["kubectl", "--namespace", namespace, "get", kind, name, "--ignore-not-found", "--output=json"]
+    return json.loads(run(command, timeout_seconds=server.timeout_seconds) or "{}")
 
 
 def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:

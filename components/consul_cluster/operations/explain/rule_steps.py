@@ -1,28 +1,24 @@
 """The steps from a team's ConfigMap to its config entries in Consul."""
 
-import json
 from collections.abc import Iterator
 
 from consul_cluster.consul.team_rules import RULES_LABEL
-from consul_cluster.operations.explain.facts import Json
+from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding
+from consul_cluster.operations.explain.service_steps import sync_obstacle
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.operations.terminal import OperationError
 
 
 def rule_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
     """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such ConfigMap."""
-
-    def get(kind: str, name: str) -> Json:
-        command = ["kubectl", "--namespace", namespace, "get", kind, name, "--ignore-not-found", "--output=json"]
-        return json.loads(run(command, timeout_seconds=server.timeout_seconds) or "{}")
-
-    if not (metadata := get("configmap", name).get("metadata")):
+    if not (metadata := read_object(server, namespace, "configmap", name).get("metadata")):
         raise OperationError(f"There is no ConfigMap {namespace}/{name}. List them: kubectl -n {namespace} get cm")
     yield Finding("label", *_label(metadata))
     yield Finding("sync", *_sync(server, settings, namespace))
     # mesh/scripts/team_events.jq gives the Event this name.
-    yield Finding("entries", *_entries(server, metadata, get("event", f"consul-rules.{metadata['uid']}")))
+    event = read_object(server, namespace, "event", f"consul-rules.{metadata['uid']}")
+    yield Finding("entries", *_entries(server, metadata, event))
 
 
 def _label(metadata: Json) -> tuple[str, str]:
@@ -32,14 +28,9 @@ def _label(metadata: Json) -> tuple[str, str]:
 
 
 def _sync(server: Server, settings: Json, namespace: str) -> tuple[str, str]:
-    if not settings.get("teamRules"):
-        return "teamRules is false", "Set it, and run pulumi up"
-    if namespace not in settings["meshNamespaces"]:
-        return f"the namespace {namespace} is not in meshNamespaces", "Add it, and run pulumi up"
     sync = f"deployment/{server.naming.rules_sync}"
-    if not server.kubectl("get", sync, "--output=jsonpath={.status.readyReplicas}"):
-        return f"{sync} is not ready", _read_log(server)
-    return f"{sync} runs", ""
+    obstacle = sync_obstacle(server, settings, namespace, sync, switch="teamRules", listed_in="meshNamespaces")
+    return obstacle or (f"{sync} runs", "")
 
 
 def _entries(server: Server, metadata: Json, event: Json) -> tuple[str, str]:

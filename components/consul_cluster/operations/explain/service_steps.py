@@ -1,24 +1,22 @@
 """The steps from a Service's annotation to its instances in the catalog."""
 
-import json
 from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
 from consul_cluster.catalog.pod_layout import PROBLEMS_FILE
 from consul_cluster.catalog.service_rules import SERVICE
-from consul_cluster.operations.explain.facts import Json
+from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding, name_step
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.operations.terminal import OperationError
 
 
 def service_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
     """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such Service."""
-    get = ["kubectl", "--namespace", namespace, "get", "service", name, "--ignore-not-found", "--output=json"]
-    if not (found := run(get, timeout_seconds=server.timeout_seconds)):
+    if not (found := read_object(server, namespace, "service", name)):
         raise OperationError(f"There is no Service {namespace}/{name}. List them: kubectl -n {namespace} get services")
-    yield Finding("annotation", *_annotation(json.loads(found)))
+    yield Finding("annotation", *_annotation(found))
     yield Finding("sync", *_sync(server, settings, namespace, name))
     own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
     checks = server.call(f"health/node/{server.naming.sync}?stale&filter={own}")
@@ -40,14 +38,24 @@ def _annotation(service: Json) -> tuple[str, str]:
     return f"{SERVICE} = {value}", ""
 
 
-def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[str, str]:
-    if not settings.get("registerServices"):
-        return "registerServices is false", "Set it, and run pulumi up"
-    if namespace not in settings["clientNamespaces"]:
-        return f"the namespace {namespace} is not in clientNamespaces", "Add it, and run pulumi up"
-    sync = f"deployment/{server.naming.sync}"
+def sync_obstacle(
+    server: Server, settings: Json, namespace: str, sync: str, *, switch: str, listed_in: str
+) -> tuple[str, str] | None:
+    """Return why a sync does not follow a namespace, and what to do. `switch` and `listed_in` name its settings."""
+    if not settings.get(switch):
+        return f"{switch} is false", "Set it, and run pulumi up"
+    if namespace not in settings[listed_in]:
+        return f"the namespace {namespace} is not in {listed_in}", "Add it, and run pulumi up"
     if not server.kubectl("get", sync, "--output=jsonpath={.status.readyReplicas}"):
         return f"{sync} is not ready", f"Read its log: kubectl -n {server.naming.namespace} logs {sync}"
+    return None
+
+
+def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[str, str]:
+    sync = f"deployment/{server.naming.sync}"
+    obstacle = sync_obstacle(server, settings, namespace, sync, switch="registerServices", listed_in="clientNamespaces")
+    if obstacle:
+        return obstacle
     if problem := service_problems(server).get(f"{namespace}/{name}"):
         return problem, "Correct the Service: docs/services.md. Until then, Consul does not follow its endpoints"
     return f"{sync} follows the Service", ""
