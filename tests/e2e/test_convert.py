@@ -5,21 +5,29 @@ import sys
 from collections import Counter
 
 import pytest
+import yaml
 
 from tests.support.applications import tried, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.conversions import Converted, pod
+from tests.support.conversions import Converted, pod, resource
 from tests.support.mesh import call, one_of
 from tests.support.sites import explained
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
 ANSWERS = {f"page details reviews-{version} ratings" for version in ("v1", "v2")}
+GATEWAY = [
+    # The local Kubernetes has no load balancer.
+    {"connectInject": {"apiGateway": {"managedGatewayClass": {"serviceType": "ClusterIP"}}}},
+    resource("Gateway", "door", gatewayClassName="consul", listeners=[{"name": "web", "port": 80, "protocol": "HTTP"}]),
+    resource("HTTPRoute", "page", parentRefs=[{"name": "door"}], rules=[{"backendRefs": [{"name": "page"}]}]),
+]
 
 
 def converted(part):
     command = [sys.executable, "-m", "consul_cluster.operations", "convert", "--namespace=shop", part]
-    return subprocess.check_output([*command, *PROJECT_DIR.glob("examples/convert/*.yaml")], text=True)
+    files = [*PROJECT_DIR.glob("examples/convert/*.yaml"), "-"]
+    return subprocess.check_output([*command, *files], input=yaml.safe_dump_all(GATEWAY), text=True)
 
 
 @pytest.fixture(scope="module")
@@ -46,6 +54,7 @@ def test_four_services_at_one_port_run_with_their_intentions_and_their_splitter(
     shop.kubectl("rollout", "status", "deployments", timeout=300)
     wait_for("both versions", lambda: pages(10).keys() == ANSWERS)
     assert pages(50).keys() == ANSWERS
+    wait_for("the gateway", lambda: call(shop, "deployment/ratings", "consul-door-gateway.consul").strip() in ANSWERS)
     assert call(shop, "deployment/page", "ratings:9080").startswith(("curl: (28)", "curl: (52)", "curl: (56)"))
     page = f"shop/{one_of(shop, 'page')['metadata']['name']}"
     assert "2 of the 2 instances of reviews" in explained(stack, page, "reviews")

@@ -110,9 +110,13 @@ _BY_HAND = {
     "client.updateStrategy": ("clientMaxUnavailable", "clients restart one by one: set clientMaxUnavailable for more"),
     "dns": ("clusterDns", "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/dns.md)"),
     "syncCatalog": ("registerServices", "annotated Services are synced, and only to Consul: see docs/services.md"),
-    "connectInject.apiGateway apiGateway ingressGateways": (
+    "apiGateway ingressGateways": (
         "apiGateways",
         "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/gateways.md)",
+    ),
+    "connectInject.apiGateway.managedGatewayClass": (
+        "gatewayPods",
+        "set a gateway's replicas and resources in gatewayPods",
     ),
     "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
     "image global.imageRegistry": (
@@ -145,7 +149,10 @@ _NEEDLESS = {
     "connectInject.enabled connectInject.default connectInject.transparentProxy.defaultEnabled "
     "connectInject.k8sAllowNamespaces connectInject.k8sDenyNamespaces syncCatalog.enabled syncCatalog.default "
     "syncCatalog.toConsul syncCatalog.addK8SNamespaceSuffix syncCatalog.k8sAllowNamespaces "
-    "syncCatalog.k8sDenyNamespaces": ("", "applied only to the manifests that you convert together with these values"),
+    "syncCatalog.k8sDenyNamespaces connectInject.apiGateway.managedGatewayClass.serviceType": (
+        "",
+        "applied only to the manifests that you convert together with these values",
+    ),
     "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy": (
         "",
         "the stack has no webhook or controller, and has its own sidecars (docs/mesh.md)",

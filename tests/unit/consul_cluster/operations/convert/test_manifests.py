@@ -116,6 +116,16 @@ def test_routes_become_a_gateway() -> None:
     assert {each["apiVersion"] for each in result.objects} == {"v1"}
 
 
+def test_the_values_of_a_converted_gateway_do_not_ask_for_it() -> None:
+    managed = {"serviceType": "NodePort", "deployment": {"defaultInstances": 3}}
+    result = Converted(
+        {"connectInject": {"apiGateway": {"manageExternalCRDs": True, "managedGatewayClass": managed}}}, *PUBLIC
+    )
+    assert result.config["apiGateways"]["api"]["serviceType"] == "NodePort"
+    asked = [note.key for note in result.notes if note.needs_action and note.source == "0.yaml"]
+    assert asked == ["connectInject.apiGateway.managedGatewayClass.deployment"]
+
+
 @pytest.mark.parametrize(
     "metadata",
     [
