@@ -18,6 +18,7 @@ EVERYTHING = {
     "serviceLogins": ["shop/web"],
     "clusterDns": "coredns",
     "meshNamespaces": ["shop"],
+    "teamRules": True,
     "peers": {"west": {"namespace": "west", "exports": ["web"]}},
     "peerSilenceSeconds": 60,
     "registerServices": True,

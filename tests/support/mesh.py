@@ -171,11 +171,8 @@ def call(mesh: Consul, caller: str, url: str) -> str:
 @contextmanager
 def running_examples(namespace: Consul) -> Generator[None]:
     """Run the pods of examples/mesh, and `outsider`, which is not in the mesh."""
-    namespace.kubectl("apply", "--filename", str(EXAMPLES))
-    with running(namespace, pod("outsider", IDLE)):
-        namespace.kubectl("rollout", "status", "deployments")
+    with running(namespace, pod("outsider", IDLE)), running_example(namespace, "mesh"):
         yield
-    namespace.kubectl("delete", "--filename", str(EXAMPLES), "--cascade=foreground")
 
 
 @contextmanager

@@ -7,9 +7,10 @@ import pytest
 from consul_cluster.consul_versions import MAINTAINED
 from consul_cluster.image_references import tag_version
 from tests.support.consul import wait_for
-from tests.support.mesh import STORES, call, no_call_fails, running_stores, with_mesh
+from tests.support.mesh import STORES, allowing, call, no_call_fails, rules, running_example, running_stores, with_mesh
 from tests.support.operations import consul_cluster
 from tests.support.peers import Site
+from tests.support.pods import running
 from tests.support.stack import PROJECT_DIR, Stack
 
 # These come last, because their pods would slow down all other tests.
@@ -37,6 +38,8 @@ def west(cluster, stack, tmp_path_factory):
             clientReplicas=1,
             clientNamespaces=[west.apps.namespace],
             meshNamespaces=[west.apps.namespace],
+            teamRules=True,
+            serviceLogins=[f"{west.apps.namespace}/back"],
             peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
             intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
         )
@@ -55,6 +58,11 @@ def test_the_peer_finds_the_exported_service(west, apps):
 def test_a_call_passes_both_gateways_to_a_service_that_comes_later(west, mesh):
     mesh.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
     wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.e2e").startswith("cart-"))
+
+
+def test_a_teams_rule_lets_a_transparent_proxy_call(west):
+    with running(west.apps, rules("back", allowing("back", "front"))), running_example(west.apps, "transparent-proxy"):
+        wait_for("answer", lambda: call(west.apps, "deployment/front", "back:9080").startswith("back-"))
 
 
 def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
