@@ -51,7 +51,7 @@ round() {
 main() {
     rm -rf "$WORK/cluster-ips" && mkdir "$WORK/cluster-ips" && cd "$WORK/cluster-ips" && touch sent || return
     # A mesh without transparent proxies needs no round.
-    until await_consul "$TRANSPARENT"; holds "$(cat awaited)" 'length > 0'; do sleep 0.5; done
+    until await_consul "$TRANSPARENT"; grep -q : awaited; do sleep 0.5; done
     {
         follow_kubernetes "$SLICES" --parallel --parallel-max 300 --no-progress-meter &
         while sleep 0.5; do await_consul "$TRANSPARENT"; wake; done
