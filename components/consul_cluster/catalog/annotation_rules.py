@@ -29,6 +29,7 @@ from consul_cluster.settings.kubernetes_syntax import LABEL
 
 ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
 PORT = f"{PREFIX}port"
+CHECK = f"{PREFIX}check"
 MESH = f"{PREFIX}mesh"
 UPSTREAMS = f"{PREFIX}upstreams"
 OPEN_PORTS = f"{PREFIX}open-ports"
@@ -308,7 +309,7 @@ def warnings() -> Iterator[Validation]:
     yield rule(
         f"!({_HAS_PORT}) || variables.meshed || variables.check.trim() != '' || size({unfollowed}) == 0",
         f"'Consul cannot follow the readiness probe of the container ' + string({unfollowed}[0].name) + ', which has "
-        f"a command or a host, so the pod gets calls while it is not ready. Set the annotation {PREFIX}check'",
+        f"a command or a host, so the pod gets calls while it is not ready. Set the annotation {CHECK}'",
     )
 
 

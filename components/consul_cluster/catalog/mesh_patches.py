@@ -6,6 +6,7 @@ They must work with any value, because they run before the checks.
 from typing import Any
 
 from consul_cluster.catalog.annotation_rules import (
+    CHECK,
     OPEN_PORTS,
     OWN_ANNOTATIONS,
     PORT_NUMBER,
@@ -25,11 +26,20 @@ from consul_cluster.settings.mesh_settings import LEAST_REQUESTS, REQUESTS_KEY, 
 
 _ENVOY = "/spec/initContainers/1"
 
+# From a passed consul-cluster/check until callers know of it: the mesh sync asks every second, and then makes a round.
+_KNOWN_AFTER_SECONDS = 4
+
 
 def mesh_patches(sidecar: Sidecar, cluster_domain: str) -> list[str]:
     """Return the patches. The redirect comes last, because it shifts the sidecars' indexes."""
     _, envoy = manifest(sidecar.init_containers)
-    return [*_usual_names(cluster_domain), _open_ports(), *_envoy_resources(envoy), _redirect(sidecar)]
+    return [
+        *_usual_names(cluster_domain),
+        _ready_after_healthy(),
+        _open_ports(),
+        *_envoy_resources(envoy),
+        _redirect(sidecar),
+    ]
 
 
 def _usual_names(cluster_domain: str) -> list[str]:
@@ -55,6 +65,15 @@ def _usual_names(cluster_domain: str) -> list[str]:
         f"{named} == [] ? [] : {create('spec', 'hostAliases', '[]')} + {aliases}",
         f"{own} || !{low} ? [] : {create('spec.securityContext', 'sysctls', '[]')} + [{sysctl}]",
     ]
+
+
+def _ready_after_healthy() -> str:
+    """Return the expression for the patch that delays the readiness of a pod with a check until callers know the pod.
+
+    Readiness lets a rollout stop an old pod, and the mesh sync cannot keep one open that is registered at a client.
+    """
+    threshold = add(f"'{_ENVOY}/readinessProbe/successThreshold'", str(_KNOWN_AFTER_SECONDS))
+    return f"{OWN_ANNOTATIONS}[?'{CHECK}'].orValue('').trim() == '' ? [] : [{threshold}]"
 
 
 def _open_ports() -> str:

@@ -5,7 +5,15 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT, UPSTREAMS
+from consul_cluster.catalog.annotation_rules import (
+    CHART_INJECT,
+    CHECK,
+    ENVOY_RESOURCES,
+    MESH,
+    OPEN_PORTS,
+    PORT,
+    UPSTREAMS,
+)
 from consul_cluster.catalog.cel import PREFIX
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, MESH_PORT
 from consul_cluster.identity import ENVOY, REDIRECT
@@ -184,12 +192,12 @@ def _check(facts: Facts) -> tuple[str, str]:
     if not failing:
         if all(each["ready"] for each in facts.pod["status"]["containerStatuses"]):
             return f"{instance} is a healthy instance of {facts.service} at {node}", ""
-        remedy = f"If the probe is a command, or is redirected, set {PREFIX}check to a path that shows readiness"
+        remedy = f"If the probe is a command, or is redirected, set {CHECK} to a path that shows readiness"
         kinds = {check.get("Type") for check in entry["Checks"]}
         if "pod-readiness" in kinds:
             remedy = _REPAIR_SYNC
         elif "pod-check" in kinds:
-            remedy = f"If only ready pods should get calls, remove the annotation {PREFIX}check"
+            remedy = f"If only ready pods should get calls, remove the annotation {CHECK}"
         return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
@@ -213,9 +221,7 @@ def _check(facts: Facts) -> tuple[str, str]:
 
 def _cause(facts: Facts, check: Json) -> str:
     if check.get("Type") == "pod-check":
-        return (
-            f"Envoy's check of the application fails: {PREFIX}check = {annotations_of(facts.pod).get(f'{PREFIX}check')}"
-        )
+        return f"Envoy's check of the application fails: {CHECK} = {annotations_of(facts.pod).get(CHECK)}"
     if check.get("Type") == "pod-readiness":
         return "The pod is not ready"
     # The catalog gets an output late if the status stays the same.
