@@ -52,11 +52,13 @@ def delete_node: {Node: {Verb: "delete", Node: {Node: .}}};
 | ($answers | split("\n") | map(split(" ") | select(. != [])) | by(.[0])) as $codes
 | ($all_checks | map(select((.Type | startswith("pod-")) and (.Notes | contains("/")) and (namespace | IN($unknown[]) | not))
     | .pod = $pods["\(.Node)/\(namespace)/\(.ServiceID | rtrimstr("-sidecar-proxy"))"])) as $checks
+# A registration starts no round, but the first answer of the pod's Envoy does.
+| ([{pod: $pods[]} | select(is_unready) | url] - [$checks[] | select(is_unready) | url]) as $unregistered
 | ([$pods[].node] | unique) as $used
 | ([($checks[] | select(.pod == null) | delete_instance), (([$nodes[].Node] - $used - ([$all_checks[].Node] | unique))[] | delete_node)]
     | map({key: tojson, value: ($known[tojson] // now)})) as $orphans
 | ($orphans | from_entries),
-  ([$checks[] | select(needs_answer) | url] | unique | join(" ")),
+  ([$checks[] | select(needs_answer) | url] + $unregistered | unique | join(" ")),
   ([
       (($used - [$nodes[].Node])[] | create_node),
       # Instances that become healthy come first.

@@ -73,6 +73,12 @@ def test_envoy_decides_about_an_unready_pod_with_its_own_check(before, code, aft
     assert (made.urls, made.statuses) == ([URL], [("a", after)] if after else [])
 
 
+def test_a_new_pod_is_asked_until_its_registration_shows_that_it_has_no_check():
+    assert plan({}, {"a": UNREADY}).urls == [URL]
+    assert plan({"a": "critical"}, {"a": UNREADY}).urls == []
+    assert plan({}, {"a": READY, "b": STOPPING}).urls == []
+
+
 def test_gateways_behind_a_load_balancer_share_their_health():
     assert plan({"g-2-a": "passing"}, {"g-2-a": UNREADY, "g-1-a": READY}, "group").statuses == []
     assert plan({"g-2-a": "passing"}, {"g-2-a": UNREADY, "h-1-a": READY}, "group").statuses == [("g-2-a", "critical")]
