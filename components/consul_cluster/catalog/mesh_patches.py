@@ -26,8 +26,8 @@ from consul_cluster.settings.mesh_settings import LEAST_REQUESTS, REQUESTS_KEY, 
 
 _ENVOY = "/spec/initContainers/1"
 
-# From a passed consul-cluster/check until callers know of it: the mesh sync asks every second, and then makes a round.
-_KNOWN_AFTER_SECONDS = 4
+# These probes, a second apart, take 3 s. In that time, the mesh sync asks Envoy and updates the catalog.
+_READY_AFTER_PROBES = 4
 
 
 def mesh_patches(sidecar: Sidecar, cluster_domain: str) -> list[str]:
@@ -70,9 +70,9 @@ def _usual_names(cluster_domain: str) -> list[str]:
 def _ready_after_healthy() -> str:
     """Return the expression for the patch that delays the readiness of a pod with a check until callers know the pod.
 
-    Readiness lets a rollout stop an old pod, and the mesh sync cannot keep one open that is registered at a client.
+    A rollout stops an old pod when the new one is ready. A sidecar of an earlier version then closes its instance.
     """
-    threshold = add(f"'{_ENVOY}/readinessProbe/successThreshold'", str(_KNOWN_AFTER_SECONDS))
+    threshold = add(f"'{_ENVOY}/readinessProbe/successThreshold'", str(_READY_AFTER_PROBES))
     return f"{OWN_ANNOTATIONS}[?'{CHECK}'].orValue('').trim() == '' ? [] : [{threshold}]"
 
 

@@ -116,7 +116,7 @@ _BY_HAND = {
     ),
     "connectInject.apiGateway.managedGatewayClass": (
         "gatewayPods",
-        "set a gateway's replicas and resources in gatewayPods",
+        "a gateway's pods are set in gatewayPods, and its Service in apiGateways (docs/gateways.md)",
     ),
     "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
     "image global.imageRegistry": (

@@ -50,7 +50,7 @@ round() {
 
 main() {
     rm -rf "$WORK/cluster-ips" && mkdir "$WORK/cluster-ips" && cd "$WORK/cluster-ips" && touch sent || return
-    # A mesh without transparent proxies needs no round.
+    # A mesh without transparent proxies needs no round. The answer is then {}, which grep recognizes more cheaply than jq.
     until await_consul "$TRANSPARENT"; grep -q : awaited; do sleep 0.5; done
     {
         follow_kubernetes "$SLICES" --parallel --parallel-max 300 --no-progress-meter &

@@ -2,6 +2,7 @@
 #   $1  readiness.jq
 #   $2…  a command that runs beside this program
 #   NAMESPACES, SERVICE  where Envoys run, and the Service that selects them in each of these namespaces
+#   MESH_NAMESPACES  those of them with applications, between commas
 #   NODE_PREFIX  the prefix of the nodes' names in the catalog
 #   SERVERS  the IP address of the servers' Service, so that health does not depend on DNS
 #   STATUS_PORT  where Envoy reports the result of consul-cluster/check

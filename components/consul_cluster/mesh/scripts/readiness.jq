@@ -16,6 +16,7 @@ def namespace: .Notes | split("/")[0];
 def deployment: split(" ")[0] | split("-")[:-2];
 def url: .pod | "http://\(.address | bracketed):\(env.STATUS_PORT)/health#\(.uid)";
 def is_unready: .pod and (.pod.ready or .pod.terminating | not);
+def is_application: .pod.name | split("/")[0] | IN(env.MESH_NAMESPACES | split(",")[]);
 
 # The annotation consul-cluster/check replaces readiness. A ready pod has passed it, because it is a part of Envoy's readiness.
 def needs_answer: .Type == "pod-check" and is_unready;
@@ -52,8 +53,8 @@ def delete_node: {Node: {Verb: "delete", Node: {Node: .}}};
 | ($answers | split("\n") | map(split(" ") | select(. != [])) | by(.[0])) as $codes
 | ($all_checks | map(select((.Type | startswith("pod-")) and (.Notes | contains("/")) and (namespace | IN($unknown[]) | not))
     | .pod = $pods["\(.Node)/\(namespace)/\(.ServiceID | rtrimstr("-sidecar-proxy"))"])) as $checks
-# A registration starts no round, but the first answer of the pod's Envoy does.
-| ([{pod: $pods[]} | select(is_unready) | url] - [$checks[] | select(is_unready) | url]) as $unregistered
+# Also ask unready pods that have not registered, except gateways. A registration starts no round, but a changed answer does.
+| ([{pod: $pods[]} | select(is_unready and is_application) | url] - [$checks[] | select(is_unready) | url]) as $unregistered
 | ([$pods[].node] | unique) as $used
 | ([($checks[] | select(.pod == null) | delete_instance), (([$nodes[].Node] - $used - ([$all_checks[].Node] | unique))[] | delete_node)]
     | map({key: tojson, value: ($known[tojson] // now)})) as $orphans

@@ -44,7 +44,7 @@ def plan(statuses, pods, kind="readiness", answers="", orphans=None, nodes=("mes
     slices = {"items": [{"metadata": {"namespace": namespace}, "endpoints": endpoints or None}]}
     inputs = "".join(map(json.dumps, ([{"Node": node} for node in nodes], checks, slices, orphans or {})))
     command = [*image_command("jq"), "-nc", "--arg", "answers", answers, jq_program("readiness.jq", folder=SCRIPTS)]
-    environment = {"NAMESPACES": "shop bank", "NODE_PREFIX": "mesh-", "STATUS_PORT": "20001"}
+    environment = {"NAMESPACES": "shop bank", "MESH_NAMESPACES": "shop", "NODE_PREFIX": "mesh-", "STATUS_PORT": "20001"}
     printed = subprocess.check_output(command, input=inputs, env=environment, text=True)
     orphans, urls, *transactions = map(json.loads, printed.splitlines())
     return Plan(orphans, urls.split(), transactions)
@@ -77,6 +77,7 @@ def test_a_new_pod_is_asked_until_its_registration_shows_that_it_has_no_check():
     assert plan({}, {"a": UNREADY}).urls == [URL]
     assert plan({"a": "critical"}, {"a": UNREADY}).urls == []
     assert plan({}, {"a": READY, "b": STOPPING}).urls == []
+    assert plan({}, {"gateway": UNREADY}, namespace="bank").urls == []
 
 
 def test_gateways_behind_a_load_balancer_share_their_health():

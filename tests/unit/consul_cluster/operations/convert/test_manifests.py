@@ -116,7 +116,7 @@ def test_routes_become_a_gateway() -> None:
     assert {each["apiVersion"] for each in result.objects} == {"v1"}
 
 
-def test_the_values_of_a_converted_gateway_do_not_ask_for_it() -> None:
+def test_a_converted_service_type_is_not_a_to_do() -> None:
     managed = {"serviceType": "NodePort", "deployment": {"defaultInstances": 3}}
     result = Converted(
         {"connectInject": {"apiGateway": {"manageExternalCRDs": True, "managedGatewayClass": managed}}}, *PUBLIC
