@@ -64,7 +64,7 @@ unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they n
 
 .PHONY: test
 test: lint ## Run the tests without a cluster, and the journey through the main features on a local Kubernetes
-	@$(RUN_AREAS) unit scripts pods quick contracts journey
+	@$(RUN_AREAS) unit scripts pods quick contracts ways journey
 
 # Python then compiles only the modules that the tests import.
 test: export PIP_COMPILE := false

@@ -42,7 +42,7 @@ jobs:
       matrix:
         area: ${{ fromJSON(needs.test.outputs.areas) }}
         # Those of `make test`.
-        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: contracts }, { area: journey }]
+        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: contracts }, { area: ways }, { area: journey }]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

@@ -1,15 +1,19 @@
-"""What is refused before the first resource is registered: a name, settings or a CA that cannot be used."""
+"""What is refused before the first resource is registered: a provider, a name, settings, or a change."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from datetime import datetime
 
 import pulumi
 
+from consul_cluster.changes.record import CA_KEY
+from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
+from consul_cluster.engine.output_values import result_of
+from consul_cluster.engine.provider_config import RENDER, provider_renders
 from consul_cluster.kubernetes.platform_checks import platform_problems
 from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.mesh.official_chart import shared_namespace
@@ -17,7 +21,9 @@ from consul_cluster.mesh.running_envoys import outdated_envoys
 from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import Settings, SettingsError
-from consul_cluster.trust.given_ca import unusable_cas
+from consul_cluster.settings.generations import generation_name
+from consul_cluster.trust.fingerprint import fingerprint
+from consul_cluster.trust.given_ca import GivenCa, unusable_cas
 
 
 def check_declaration(naming: Naming, settings: Settings, update: Update, now: datetime) -> None:
@@ -36,6 +42,24 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, now: d
         *unusable_cas(settings, _signed_names(naming, settings), now),
     ]:
         raise SettingsError(problems)
+
+
+def check_provider(opts: pulumi.ResourceOptions) -> None:
+    """Raise RunError if the Kubernetes provider of a component with these options only writes files."""
+    if result_of(provider_renders(opts)):
+        raise pulumi.RunError(
+            f"A ConsulCluster cannot use a Kubernetes provider with {RENDER}: the servers need the addresses that "
+            "Kubernetes gives their Services, and each step of an update waits for a check in the cluster. Remove "
+            f"{RENDER}, or give the component another provider. To deploy from Git, run pulumi up in a pipeline, or "
+            "use Pulumi's Kubernetes operator"
+        )
+
+
+def check_changes(settings: Settings, update: Update, given: Mapping[int, GivenCa]) -> None:
+    """Raise RunError if the running cluster would not survive a change. `given` are the user's own CAs."""
+    fingerprints = {generation_name(CA_KEY, generation): fingerprint(ca.identity) for generation, ca in given.items()}
+    if refused := refused_changes(settings, update, fingerprints):
+        raise pulumi.RunError("\n".join(refused))
 
 
 def check_live_cluster(settings: Settings, update: Update, live: LiveCluster, *, depends: bool) -> list[str]:

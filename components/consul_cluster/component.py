@@ -3,19 +3,25 @@
 from datetime import UTC, datetime
 
 import pulumi
+from pydantic.alias_generators import to_camel
 
 from consul_cluster import phases
+from consul_cluster.changes.own_state import own_state
+from consul_cluster.changes.running_outputs import RunningOutputs, keep_outputs
+from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import read_update
-from consul_cluster.checks import check_declaration, check_live_cluster
+from consul_cluster.checks import check_changes, check_declaration, check_live_cluster, check_provider
+from consul_cluster.engine.failures import Failure, fail_with_children
 from consul_cluster.engine.order import Steps
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.stack import is_connected, read_state, require_engine
 from consul_cluster.identity import COMPONENT_TYPE
+from consul_cluster.kubernetes.namespace import refuse_takeover
 from consul_cluster.kubernetes.platform_checks import platform_warnings, unanswered
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live_cluster import read_live_cluster
 from consul_cluster.naming import Naming
-from consul_cluster.outputs import Outputs, output_values
+from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, output_values, running_values
 from consul_cluster.secret_settings import component_inputs, hide, hiding
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import given_cas
@@ -31,11 +37,13 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
     def __init__(self, name: str, settings: Settings, opts: pulumi.ResourceOptions | None = None) -> None:
         """Declare the cluster; `name` is also the name of the servers' StatefulSet and Service.
 
-        Raises RunError, before anything is registered, if the cluster cannot have the name or a setting.
+        Raises RunError, before anything is registered, if the cluster cannot have the name, a setting or a change.
         """
         require_engine()
         declared, opts = settings, opts or pulumi.ResourceOptions()
-        state, naming, now = read_state(), Naming(name, declared.namespace), datetime.now(UTC)
+        naming, now = Naming(name, declared.namespace), datetime.now(UTC)
+        check_provider(opts)
+        state, opts = own_state(naming, read_state(), opts)
         update = read_update(name, declared, state)
         check_declaration(naming, declared, update, now)
         live = read_live_cluster(naming, declared, update, opts)
@@ -43,15 +51,16 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         # The volumes are part of the update's record.
         settings = with_storage(declared, update, live.platform, depends=depends)
         update = read_update(name, settings, state)
+        given = given_cas(settings.ca_certificates, settings.ca_keys)
+        check_changes(settings, update, given)
         doubts = check_live_cluster(settings, update, live, depends=depends)
         super().__init__(COMPONENT_TYPE, name, component_inputs(declared), hiding(settings, opts))
-        given = given_cas(settings.ca_certificates, settings.ca_keys)
         for warning in (
             *doubts,
             *warnings(naming, settings, update, given, now),
             *provider_warnings(opts),
             *platform_warnings(settings, update, live.platform),
-            *live_warnings(settings, live, preview=pulumi.runtime.is_dry_run()),
+            *live_warnings(settings, live),
         ):
             pulumi.warn(warning, self)
         if update.new_volumes and is_connected() and (note := unanswered(live.platform)):
@@ -59,15 +68,27 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         if not declared.names_storage:
             pulumi.info(described_storage(settings), self)
 
-        steps = Steps(self)
+        steps, failure = Steps(self), Failure(name)
         with without_source_positions():
+            refuse_takeover(naming, settings, update, self, opts)
             credentials = phases.guard(name, settings, update, given, steps)
             base = phases.lay_foundation(name, settings, update, credentials, steps)
-            checked = phases.check_servers(base, steps)
+            checked = phases.check_servers(base, failure, steps)
             prepared = phases.prepare(base, checked, steps)
             agents = phases.run_agents(base, checked, prepared, steps)
-            healthy = phases.check_health(base, checked, prepared, agents, steps)
+            healthy = phases.check_health(base, prepared, agents, steps)
             parts = phases.open_up(base, agents, healthy, steps)
+        fail_with_children(self, f"The update of the cluster {name} has failed, so Pulumi deletes nothing")
 
-        Outputs.__init__(self, **hide(settings, output_values(parts)))
+        # The servers and tokens of an earlier attempt do not last.
+        running = RunningOutputs(self, {} if update.starts_over else last_outputs(state, name), failure)
+        values = hide(settings, output_values(parts))
+        self._running = running_values(parts, values, running)
+        # An attribute whose type is no Output keeps the declared value.
+        Outputs.__init__(self, **values | {key: self._running[key] for key in OUTPUT_ATTRIBUTES})
+        keep_outputs(name, self.outputs(), pulumi.ResourceOptions(parent=self))
         self.register_outputs(self.outputs())
+
+    def outputs(self) -> dict[str, pulumi.Input[object]]:
+        """Return the outputs by their names in the stack, in camelCase. They describe what runs."""
+        return {to_camel(key): value for key, value in self._running.items()}

@@ -40,7 +40,7 @@ class LiveCluster:
 
     platform: Platform = field(default_factory=Platform)
     annotated_services: Collection[str] | KubectlError = ()
-    """Services of annotated pods and workloads. Only a preview asks for them."""
+    """Services of annotated pods and workloads."""
     missing_secrets: Sequence[str] | KubectlError = ()
     """The Secrets that gateways need, and that do not exist."""
     old_envoys: Sequence[str] | KubectlError = ()
@@ -58,7 +58,7 @@ def read_live_cluster(naming: Naming, settings: Settings, update: Update, opts: 
         *external_names(name_owners(settings.service_logins, settings.external_services)),
     }
     # Pods in other namespaces can log in only for a name that a setting lists.
-    namespaces = settings.login_namespaces if wanted and pulumi.runtime.is_dry_run() else ()
+    namespaces = settings.login_namespaces if wanted else ()
     upgrades = needs_newer_envoy(settings, update)
     kubectl = _kubectl(opts, _UPGRADE_SECONDS if upgrades else seconds)
 

@@ -16,11 +16,14 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.changes.running_outputs import RunningOutputs
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
 from consul_cluster.consul.agent_config import HTTPS_PORT, render
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.dns.cluster_dns import coredns_block
+from consul_cluster.engine.mocks import is_mocked
+from consul_cluster.evidence import Evidence
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.naming import Naming
 from consul_cluster.network.services import Services, dns_host
@@ -32,7 +35,7 @@ from consul_cluster.trust.keys import Keys
 class Parts:
     """The parts of a declared cluster, from which the outputs are computed.
 
-    `issued` are the secret IDs of the ACL tokens by token name, or None without ACLs.
+    `tokens` are the secret IDs of the declared ACL tokens by token name, or None without ACLs.
     """
 
     cluster: Cluster
@@ -41,7 +44,8 @@ class Parts:
     certificates: AgentCertificates | None
     files: AgentFiles
     services: Services
-    issued: pulumi.Output[dict[str, str]] | None
+    tokens: pulumi.Output[dict[str, str]] | None
+    evidence: Evidence
 
     def server_expiry(self) -> pulumi.Output[str]:
         """Return when the servers' certificate expires, or an empty string if cert-manager renews it."""
@@ -77,15 +81,16 @@ class Parts:
 
     @cached_property
     def _tokens(self) -> pulumi.Output[dict[str, str]]:
-        return self.issued if self.issued is not None else pulumi.Output.secret({})
+        return self.tokens if self.tokens is not None else pulumi.Output.secret({})
 
 
-def _public(description: str, value: Callable[[Parts], object]) -> Mapping[str, Any]:
-    return {"description": description, "secret": False, "value": value}
+def _public(description: str, value: Callable[[Parts], object], names: str = "") -> Mapping[str, Any]:
+    """Return the metadata of a field. `names` is the field of Evidence for what the output names, if there is one."""
+    return {"description": description, "secret": False, "value": value, "names": names}
 
 
-def _secret(description: str, value: Callable[[Parts], object]) -> Mapping[str, Any]:
-    return {"description": description, "secret": True, "value": value}
+def _secret(description: str, value: Callable[[Parts], object], names: str = "") -> Mapping[str, Any]:
+    return {**_public(description, value, names), "secret": True}
 
 
 def _servers(parts: Parts) -> list[str]:
@@ -124,10 +129,10 @@ class Outputs:
     domain: str = field(
         metadata=_public("The DNS domain that Consul serves.", lambda parts: parts.cluster.settings.domain)
     )
-    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image))
-    server_hosts: list[str] = field(metadata=_public("The servers' DNS names inside Kubernetes.", _servers))
+    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image, "image"))
+    server_hosts: list[str] = field(metadata=_public("The servers' DNS names inside Kubernetes.", _servers, "servers"))
     client_hosts: list[str] = field(
-        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients)
+        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients, "clients")
     )
     https_address: str = field(
         metadata=_public(
@@ -141,6 +146,7 @@ class Outputs:
             "caller keeps its client while that is ready. With a DaemonSet it is `consul-client`, and the client on "
             "the caller's node answers.",
             _client_api,
+            "clients",
         )
     )
     dns_address: pulumi.Output[str] = field(
@@ -174,32 +180,43 @@ class Outputs:
     )
     config_map_name: pulumi.Output[str] = field(
         metadata=_public(
-            "The ConfigMap with `server.json` and `client.json`.", lambda parts: parts.files.config.metadata.name
+            "The ConfigMap with `server.json` and `client.json`.",
+            lambda parts: parts.files.config.metadata.name,
+            "config",
         )
     )
     gossip_key: pulumi.Output[str] = field(
         metadata=_secret("The primary gossip key, 32 bytes in base64.", lambda parts: parts.keys.primary_gossip_key)
     )
     management_token: pulumi.Output[str | None] = field(
-        metadata=_secret("The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT))
+        metadata=_secret(
+            "The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT), "tokens"
+        )
     )
     metrics_token: pulumi.Output[str | None] = field(
         metadata=_secret(
-            "The token that may read the agents' metrics; null without ACLs.", lambda parts: parts.token(METRICS)
+            "The token that may read the agents' metrics; null without ACLs.",
+            lambda parts: parts.token(METRICS),
+            "tokens",
         )
     )
     service_tokens: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
-            "The token of each service in the setting `serviceTokens`, by the service's name.", Parts.service_tokens
+            "The token of each service in the setting `serviceTokens`, by the service's name.",
+            Parts.service_tokens,
+            "tokens",
         )
     )
     access_tokens: pulumi.Output[dict[str, str]] = field(
-        metadata=_secret("The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens)
+        metadata=_secret(
+            "The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens, "tokens"
+        )
     )
     outside_agents: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
             "The configuration file of each agent in the setting `outsideAgents`, by the agent's name.",
             Parts.outside_agents,
+            "tokens",
         )
     )
     snapshot_password: pulumi.Output[str] = field(
@@ -212,6 +229,7 @@ class Outputs:
         metadata=_public(
             "The URL of the UI through the Ingress; null without an Ingress, so always in production.",
             lambda parts: parts.cluster.settings.ui_url,
+            "ingress",
         )
     )
 
@@ -223,6 +241,27 @@ class Outputs:
 def output_values(parts: Parts) -> dict[str, Any]:
     """Return the outputs of a declared cluster by the names of their fields."""
     return {each.name: each.metadata["value"](parts) for each in fields(Outputs)}
+
+
+def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOutputs) -> dict[str, Any]:
+    """Return the outputs that describe what runs, by the names of their fields."""
+    # Mocks run nothing, and `consul-cluster adopt` has found the cluster running.
+    if is_mocked() or parts.cluster.update.adopts:
+        return {**declared}
+    return {
+        each.name: running.value(
+            to_camel(each.name),
+            declared[each.name],
+            getattr(parts.evidence, each.metadata["names"]) if each.metadata["names"] else True,
+            # The last value may contain the last value of a secret setting.
+            secret=each.metadata["secret"] or bool(parts.cluster.settings.secrets),
+        )
+        for each in fields(Outputs)
+    }
+
+
+OUTPUT_ATTRIBUTES = [each.name for each in fields(Outputs) if get_origin(each.type) is pulumi.Output]
+"""The attributes that have the type Output."""
 
 
 class OutputSpec(NamedTuple):

@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import StatefulSet
+from pulumi_kubernetes.apps.v1 import DaemonSet, StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.agents.agent_files import (
@@ -25,9 +25,11 @@ from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import METRICS, Token, all_tokens
 from consul_cluster.dns.cluster_dns import create_cluster_dns
+from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
+from consul_cluster.evidence import gather_evidence, require_servers
 from consul_cluster.jobs.acl_job import create_acl_job
-from consul_cluster.jobs.health_check import create_health_check
+from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.peer_watch import create_peer_watch
 from consul_cluster.jobs.preflight import create_preflight
@@ -92,10 +94,11 @@ class Foundation:
 
 @dataclass(frozen=True)
 class Checked:
-    """The pre-flight check. A resource with `opts` waits for it."""
+    """The pre-flight check. A resource with `opts` waits for it. `failure` watches those that come after it."""
 
     job: Job
     guard: ServersGuard
+    failure: Failure
     opts: pulumi.ResourceOptions
 
 
@@ -110,17 +113,18 @@ class Prepared:
 
 @dataclass(frozen=True)
 class Agents:
-    """The agents, their configuration, the hash of their specs, and the Job that creates their tokens."""
+    """The agents, their configuration, what the health check expects, and the Job that creates their tokens."""
 
     servers: StatefulSet
+    clients: StatefulSet | DaemonSet
     files: AgentFiles
-    revision: pulumi.Output[str]
+    expected: Expected
     acl_jobs: Sequence[Job]
 
 
 def guard(name: str, settings: Settings, update: Update, given: Mapping[int, GivenCa], steps: Steps) -> Credentials:
     """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
-    keys = create_keys(name, settings, given, update.generations, steps.next())
+    keys = create_keys(name, settings, given, update, steps.next())
     tokens = all_tokens(Naming(name, settings.namespace), settings)
     accessors = declared_accessors(tokens, keys)
     steps.done(create_guard(name, update, keys.fingerprints, accessors, steps.next()))
@@ -149,14 +153,14 @@ def lay_foundation(name: str, settings: Settings, update: Update, credentials: C
     return Foundation(cluster, keys, authority, certificates, storage, services, files, acl, snapshots, opts)
 
 
-def check_servers(base: Foundation, steps: Steps) -> Checked:
+def check_servers(base: Foundation, failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, and let Envoy check the tracing before Consul gets it."""
     cluster = base.cluster
     guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas], base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(job, *create_tracing_check(cluster, steps.next()))
-    return Checked(job, guard, steps.next())
+    return Checked(job, guard, failure, failure.watched(steps.next()))
 
 
 def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
@@ -165,7 +169,9 @@ def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
     acl_jobs = create_acl_job(cluster, base.files, base.acl, checked.job, [], checked.opts) if prepares else []
     steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
     opts = steps.next()
-    saved = create_snapshot_job(cluster, base.files, base.snapshots, [], opts) if prepares else []
+    saved = (
+        create_snapshot_job(cluster, base.files, base.snapshots, [], checked.failure.watched(opts)) if prepares else []
+    )
     start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
     return Prepared(
@@ -177,20 +183,20 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
     cluster, files = base.cluster, prepared.files
     specs = agent_specs(cluster, files, base.storage, base.acl)
-    servers = create_servers(cluster, specs.servers, checked.guard.servers(steps.next()))
+    revised, watched = revision(specs.servers, specs.clients), checked.failure.watched
+    expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
+    servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
     steps.done(servers)
     acl_jobs = prepared.acl_jobs or create_acl_job(cluster, files, base.acl, checked.job, [servers], checked.opts)
-    clients = create_clients(cluster, specs.clients, checked.guard.clients(steps.beside(*acl_jobs)))
+    clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
-    return Agents(servers, files, revision(specs.servers, specs.clients), acl_jobs)
+    return Agents(servers, clients, files, expected, acl_jobs)
 
 
-def check_health(base: Foundation, checked: Checked, prepared: Prepared, agents: Agents, steps: Steps) -> pulumi.Stash:
+def check_health(base: Foundation, prepared: Prepared, agents: Agents, steps: Steps) -> pulumi.Stash:
     """Run the health check, and then save snapshots. Return the mark of a healthy cluster."""
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
-    job = create_health_check(
-        cluster, files, base.certificates, base.keys, base.acl, checked.job, agents.revision, steps.next()
-    )
+    job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
     opts = protected(steps.next(job), when=settings.production)
     healthy = mark_healthy(cluster.naming.name, settings, cluster.update, opts)
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
@@ -205,7 +211,8 @@ def check_health(base: Foundation, checked: Checked, prepared: Prepared, agents:
 def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
     """Let monitoring, users and applications reach the agents. Nobody gets a token before it exists."""
     cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
-    issued = known_after(agents.acl_jobs, acl.current_secret_ids()) if acl else None
+    tokens = acl.current_secret_ids() if acl else None
+    issued = known_after(agents.acl_jobs, tokens) if tokens is not None else None
     create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, opts)
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
@@ -223,4 +230,8 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
-    return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, issued)
+    running = agents.servers, agents.clients, agents.files.config
+    evidence = gather_evidence(cluster.settings, *running, acl, agents.acl_jobs, ingress)
+    if not cluster.update.adopts:
+        require_servers(evidence, cluster.naming.name)
+    return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, tokens, evidence)

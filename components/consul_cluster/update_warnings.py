@@ -72,10 +72,9 @@ def provider_warnings(opts: pulumi.ResourceOptions) -> Iterator[str]:
         )
 
 
-def live_warnings(settings: Settings, live: LiveCluster, *, preview: bool) -> Iterator[str]:
+def live_warnings(settings: Settings, live: LiveCluster) -> Iterator[str]:
     """Yield the warnings that follow from Kubernetes' answers."""
-    if preview:
-        yield from unknown_service_warnings(settings, live.annotated_services)
+    yield from unknown_service_warnings(settings, live.annotated_services)
     for name in external_names(name_owners(settings.service_logins, settings.external_services)):
         if not isinstance(live.annotated_services, KubectlError) and name in live.annotated_services:
             yield (

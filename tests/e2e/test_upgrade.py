@@ -8,7 +8,7 @@ import pytest
 from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
-from tests.support.releases import extracted
+from tests.support.releases import FORMAT_1, FORMAT_2, extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import PROJECT_DIR, Stack
 from tests.support.writes import writes
@@ -23,7 +23,7 @@ POD_ADDRESSES = "c9961a793fa1d712504bc2b623fb3fec04137b76"
 IMMUTABLE_CERTIFICATES = "1b2c4d95f8b0e53b7e345fa533371b0d3b023d40"
 
 # The last version that is not an installable package.
-NOT_INSTALLABLE = "5e120b35cac1b7c69c135b68430a2409e4bf716f"
+NOT_INSTALLABLE = FORMAT_2
 
 FEW: dict[str, Any] = {
     "namespace": "upgrade",
@@ -45,6 +45,7 @@ DEVELOPMENT: dict[str, Any] = (
 @pytest.mark.parametrize(
     ("commit", "settings"),
     [
+        pytest.param(FORMAT_1, DEVELOPMENT, id="format 1"),
         pytest.param(POD_ADDRESSES, DEVELOPMENT, id="pod addresses"),
         pytest.param(IMMUTABLE_CERTIFICATES, PRODUCTION, id="immutable certificates"),
     ],
@@ -59,7 +60,9 @@ def test_one_update_replaces_nothing_and_loses_nothing(
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
-        assert (consul.member("consul-0").address == consul.address("consul-0")) is (commit == POD_ADDRESSES)
+        assert (consul.member("consul-0").address == consul.address("consul-0")) is (
+            commit in (FORMAT_1, POD_ADDRESSES)
+        )
         consul.consul("kv", "put", "before", "upgrade")
         kept = stack.urns()
         claims = {claim["metadata"]["uid"] for claim in consul.objects("persistentvolumeclaims")}

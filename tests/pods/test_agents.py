@@ -46,9 +46,9 @@ def log(cluster: LoopbackCluster, name: str) -> str:
 
 def test_a_server_has_started_when_raft_lists_its_id_as_a_voter(cluster):
     voter = cluster.folder / "consul-1/data/raft/voter"
-    assert hook(cluster, "consul-1", "vote.sh", NODE_ID_FILE=cluster.pod("consul-2")["NODE_ID_FILE"]) == 1
+    assert hook(cluster, "consul-1", "vote.sh", "0", NODE_ID_FILE=cluster.pod("consul-2")["NODE_ID_FILE"]) == 1
     assert not voter.exists()
-    assert hook(cluster, "consul-1", "vote.sh") == 0
+    assert hook(cluster, "consul-1", "vote.sh", "0") == 0
     assert voter.exists()
 
 
@@ -80,7 +80,7 @@ def test_at_sigterm_only_a_leader_hands_over_and_the_pod_stays_for_a_moment(clus
     # On a busy node, jq would start too late.
     assert not leads or "jq " not in first
     cluster.start(server)
-    wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
+    wait_for("vote", lambda: hook(cluster, server, "vote.sh", "0") == 0)
 
 
 def test_an_agent_that_does_not_end_is_killed_unless_it_writes_a_snapshot(cluster):
@@ -97,7 +97,7 @@ def test_an_agent_that_does_not_end_is_killed_unless_it_writes_a_snapshot(cluste
     process.terminate()
     assert process.wait(timeout=15) == 128 + signal.SIGKILL
     cluster.start(server)
-    wait_for("vote", lambda: hook(cluster, server, "vote.sh") == 0)
+    wait_for("vote", lambda: hook(cluster, server, "vote.sh", "0") == 0)
 
 
 def test_a_server_without_data_waits_for_its_name_and_stops_when_it_is_told_to(cluster):

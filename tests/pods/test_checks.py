@@ -1,7 +1,10 @@
 """The pre-flight check and the health check, in a real cluster."""
 
+import re
+
 import pytest
 
+from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.consul.acl_tokens import GENERATION_META
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, shell
@@ -36,6 +39,8 @@ def health(cluster: LoopbackCluster, **changes: str) -> tuple[int, str]:
         "CLIENT_VALIDITY": validity,
         "GENERATION_META": GENERATION_META,
         "TOKEN_GENERATION": "1",
+        "CHANGE_STARTED": "2020-01-01T00:00:00Z",
+        "ROLLOUT_SECONDS": "600",
         "TIMEOUT": "60",
         "RELOAD_TIMEOUT": "60",
     }
@@ -67,6 +72,20 @@ def test_the_image_must_have_the_programs_and_accept_the_configuration(cluster, 
     (tmp_path / "server.json").write_text('{"data_dri": "/tmp"}')
     code, said = check()
     assert (code, said.startswith("Consul refuses server.json"), "data_dri" in said) == (1, True, True)
+
+
+def test_a_memory_limit_below_the_need_of_an_agent_is_refused(cluster):
+    def check(server_mib: int, client_mib: int, **changes: str) -> tuple[int, list[str]]:
+        limits = {"SERVER_MEMORY": str(server_mib * 2**20), "CLIENT_MEMORY": str(client_mib * 2**20)}
+        code, said = preflight(
+            cluster, NEED_METRICS="|".join(NEED_METRICS), CLIENT_SERVICE=CLIENT_SERVICE, **limits, **changes
+        )
+        return code, sorted(re.findall(r"(\S+) needs \d+Mi, and limits.memory in \w+Resources is 8Mi", said))
+
+    assert check(8, 512) == (1, ["consul-0", "consul-1", "consul-2"])
+    assert check(512, 8) == (1, ["consul-client-0", "consul-client-1"])
+    assert check(512, 8, ALLOW_DEGRADED="true") == (0, ["consul-client-0", "consul-client-1"])
+    assert check(512, 512) == (0, [])
 
 
 def test_a_cluster_that_matches_the_declaration_passes_both(cluster):
@@ -106,6 +125,21 @@ def test_the_gossip_keys_rotate_one_step_at_a_time(cluster):
         assert health(cluster, OUTSIDE_AGENTS="") == HEALTHY
         (pool,) = cluster.get("operator/keyring")
         assert (pool["Keys"], pool["PrimaryKeys"]) == (dict.fromkeys(keys, 5), {keys[0]: 5})
+
+
+def test_an_agent_that_this_change_has_started_must_not_have_crashed(cluster):
+    cluster.kill("consul-client-0")
+    cluster.start("consul-client-0")
+    wait_for("client", lambda: cluster.get("catalog/nodes", "consul-client-0"))
+    code, said = health(cluster)
+    assert (code, said.startswith("consul-client-0 has crashed, and started again")) == (1, True), said
+    assert health(cluster, CHANGE_STARTED="2099-01-01T00:00:00Z") == HEALTHY
+    assert health(cluster, ROLLOUT_SECONDS="0") == HEALTHY
+    # As in a new pod.
+    cluster.kill("consul-client-0")
+    (cluster.folder / "consul-client-0" / "first-start").unlink()
+    cluster.start("consul-client-0")
+    assert health(cluster) == HEALTHY
 
 
 def test_a_removed_client_leaves_when_it_has_stopped(cluster):

@@ -15,6 +15,7 @@ import asyncio, json, sys
 import pulumi
 from pulumi_random import RandomPassword
 sys.path.insert(0, "{PROJECT_DIR / "components"}")
+from consul_cluster.engine.failures import fail_with_children
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.engine.stack import *
 from consul_cluster.engine.output_values import *
@@ -100,6 +101,32 @@ pulumi.Stash("second", input=later, opts=hooked("second", note, "before_create")
     assert run(stack, program) == [["first"], ["second"]]
     resources = json.loads(stack.state.read_text())["checkpoint"]["latest"]["resources"]
     assert [each for each in resources if each.get("dependencies")] == []
+
+
+def test_a_failed_child_stops_what_waits_for_it_and_all_deletions_but_no_other_resource(stack: Stack) -> None:
+    run(stack, 'pulumi.Stash("removed", input=1)')
+    program = """
+async def refuse(args):
+    raise Exception("refused")
+async def slowly(args):
+    await asyncio.sleep(2)
+component = pulumi.ComponentResource("a:b:C", "c")
+child = pulumi.ResourceOptions(parent=component)
+first = pulumi.Stash("first", input=1, opts=hooked("first", refuse, "before_create").merge(child))
+pulumi.Stash("second", input=known_after([first], pulumi.Output.from_input(2)), opts=child)
+fail_with_children(component, "the message")
+slow = pulumi.Stash("slow", input=1, opts=hooked("slow", slowly, "before_create"))
+pulumi.Stash("other", input=slow.output)
+"""
+
+    def stashes() -> set[str]:
+        return {urn.rpartition("::")[2] for urn in stack.urns() if "Stash" in urn}
+
+    run(stack, program, "up", "--yes", "--skip-preview", "--continue-on-error", fails=True)
+    assert stashes() == {"removed", "slow", "other"}
+    # A child that is no target has not failed.
+    run(stack, program, "up", "--yes", "--skip-preview", "--target=**::removed")
+    assert stashes() == {"slow", "other"}
 
 
 @pytest.mark.parametrize(("parallel", "depends"), [(1, True), (2, False)])

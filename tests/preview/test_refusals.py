@@ -133,8 +133,12 @@ def test_a_new_key_is_refused_in_development_too(running: Stack) -> None:
     running.configure(DEVELOPMENT)
     urns = [found["urn"] for found in running.deployment() if found["urn"].endswith(tuple(keys))]
     assert len(urns) == len(keys)
-    printed = refusal(running.preview(*(f"--replace={urn}" for urn in urns), check=False))
-    assert [what for what in keys.values() if f"would replace {what}" not in printed] == []
+    before = running.deployment()
+    for urn in urns:
+        result = running.pulumi("up", "--yes", "--skip-preview", f"--target-replace={urn}", check=False)
+        assert f"would replace {keys[urn.rpartition('$')[2]]}" in " ".join(result.stdout.split())
+    assert "would replace" in refusal(running.preview(f"--replace={urns[0]}", check=False))
+    assert [each["urn"] for each in before if each["urn"] in urns and each not in running.deployment()] == []
 
 
 def test_a_preview_without_a_cluster_accepts_larger_volumes(tmp_path: Path) -> None:

@@ -29,7 +29,7 @@ PARTS = [
     *("identity", "polling", "quorum", "image_references", "consul_versions", "settings", "naming"),
     *("engine", "changes", "cluster", "kubernetes", "trust", "storage"),
     *("consul", "network", "agents", "jobs", "monitoring", "catalog", "mesh", "dns"),
-    *("outputs", "secret_settings", "live_cluster", "checks", "update_warnings"),
+    *("evidence", "outputs", "secret_settings", "live_cluster", "checks", "update_warnings"),
     *("phases", "component", "operations"),
 ]
 

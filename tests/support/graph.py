@@ -94,6 +94,9 @@ class NoCallbacks:
     def register_resource_hook(self, hook: pulumi.ResourceHook) -> None:
         pass
 
+    def register_error_hook(self, hook: pulumi.ErrorHook) -> None:
+        pass
+
     def register_transform(self, transform: object) -> Callback:
         return Callback()
 

@@ -30,7 +30,6 @@ class Upgrade(NamedTuple):
     urns: set[str]
     lasting_objects: set[str]
     servers: dict[str, str]
-    mesh_key: str
     most_servers_missing: int
 
 

@@ -56,7 +56,11 @@ def check_way_back(stack: Stack, consul: Consul) -> str:
     before = consul.uids()
     too_little = {"requests": {"cpu": "50m", "memory": "16Mi"}, "limits": {"memory": "16Mi"}}
     with writes(stack, consul), consul.watched("server", 3) as missing:
-        with stack.configured(stack.settings | {"serverResources": too_little}), stack.updating():
+        # Without allowDegraded, the pre-flight check would refuse the limit.
+        with (
+            stack.configured(stack.settings | {"serverResources": too_little, "allowDegraded": True}),
+            stack.updating(),
+        ):
             wait_for("crashes of the first server", lambda: consul.restarts("server").get("consul-2", 0) > 1, 180)
         printed = stack.up()
     assert max(missing) == 1, "more than one server was gone at a time"

@@ -111,6 +111,7 @@ class LoopbackCluster:
             "NODE_ID_FILE": str(own / "data/node-id"),
             "VOTER_FILE": str(own / "data/raft/voter"),
             "FORMED_FILE": str(self.folder / "formed"),
+            "CONSUL_POD_REVISION": "1",
         }
 
     def start(self, name: str) -> subprocess.Popen[bytes]:

@@ -12,7 +12,7 @@ from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.lint_waivers import waivers
 
 # The number of nodes is unknown here. One at a time, about 100 clients restart in this time.
-_LIMIT = "60m"
+DAEMON_SET_MINUTES = 60
 
 
 def daemon_set_spec(cluster: Cluster, files: AgentFiles, role: Role) -> DaemonSetSpecArgsDict:
@@ -29,7 +29,8 @@ def daemon_set_spec(cluster: Cluster, files: AgentFiles, role: Role) -> DaemonSe
 def create_daemon_set(cluster: Cluster, spec: DaemonSetSpecArgsDict, opts: pulumi.ResourceOptions) -> DaemonSet:
     """Create the clients' DaemonSet."""
     name = cluster.naming.clients
-    limits = pulumi.ResourceOptions(custom_timeouts=pulumi.CustomTimeouts(create=_LIMIT, update=_LIMIT))
+    limit = f"{DAEMON_SET_MINUTES}m"
+    limits = pulumi.ResourceOptions(custom_timeouts=pulumi.CustomTimeouts(create=limit, update=limit))
     opts = pulumi.ResourceOptions.merge(opts, limits)
     metadata: ObjectMetaArgsDict = {
         **cluster.metadata(name, CLIENT),

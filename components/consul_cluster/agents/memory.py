@@ -18,10 +18,23 @@ HIGH_NEED_PERCENT = 75
 _GO_PERCENT = 90
 
 
+def limit_bytes(resources: Resources) -> int | None:
+    """Return the memory limit; None without one."""
+    return int(quantity(resources.limits.memory)) if resources.limits.memory else None
+
+
+def with_memory(resources: Resources, least: str) -> Resources:
+    """Return the resources with a memory limit of at least this amount, or without one."""
+    limit = limit_bytes(resources)
+    if limit is None or limit >= quantity(least):
+        return resources
+    return resources.model_copy(update={"limits": resources.limits.model_copy(update={"memory": least})})
+
+
 def go_environment(resources: Resources) -> dict[str, str]:
     """Return the variable that tells Go the limit; nothing without one. Go does not read it from the container."""
-    limit = resources.limits.memory
-    return {"GOMEMLIMIT": str(int(quantity(limit)) * _GO_PERCENT // 100)} if limit else {}
+    limit = limit_bytes(resources)
+    return {"GOMEMLIMIT": str(limit * _GO_PERCENT // 100)} if limit else {}
 
 
 def need_percent(container: Mapping[str, Any], need_bytes: int | None) -> int | None:

@@ -116,7 +116,7 @@ class Role:
 
     `component` is SERVER or CLIENT. `service` is the name of the StatefulSet, of its Service and of its ServiceAccount.
     `addresses` is the ConfigMap with each agent's address; without it, an agent advertises that of its pod.
-    `every_node` is whether a DaemonSet runs the pods.
+    `fields` are variables whose values are fields of the pod. `every_node` is whether a DaemonSet runs the pods.
     """
 
     component: str
@@ -136,6 +136,7 @@ class Role:
     acl_file: str
     token_files: tuple[str, ...] = ()
     environment: dict[str, str] = field(default_factory=dict[str, str])
+    fields: dict[str, str] = field(default_factory=dict[str, str])
     host_aliases: list[HostAliasArgsDict] = field(default_factory=list[HostAliasArgsDict])
     projections: list[VolumeProjectionArgsDict] = field(default_factory=list[VolumeProjectionArgsDict])
     volumes: list[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
@@ -200,7 +201,7 @@ def _container(settings: Settings, role: Role) -> ContainerArgsDict:
             f"-config-file={agent_config.ADDRESS_DIR}/$(POD_NAME).json" if role.addresses else "-advertise=$(POD_IP)",
         ],
         "env": [
-            *field_variables({"POD_NAME": "metadata.name", "POD_IP": "status.podIP"}),
+            *field_variables({"POD_NAME": "metadata.name", "POD_IP": "status.podIP", **role.fields}),
             *variables(environment | settings.extra_environment),
         ],
         "ports": [

@@ -13,7 +13,7 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.agents.daemon_set import create_daemon_set, daemon_set_spec
+from consul_cluster.agents.daemon_set import DAEMON_SET_MINUTES, create_daemon_set, daemon_set_spec
 from consul_cluster.agents.mounts import management_environment, tls_volume
 from consul_cluster.agents.pod_template import (
     CLIENT_ANSWERS,
@@ -42,6 +42,11 @@ from consul_cluster.storage import Storage
 # while it installs a large snapshot from the leader.
 _VOTE_PROBES = 1800
 _VOTE_TIMEOUT_SECONDS = 3
+
+# For how long a server with a new pod template must vote until it has started (vote.sh). Production watches every
+# server. Development watches the first one, for less than a tenth of the time of its rolling update.
+_PRODUCTION_WATCH_SECONDS = 60
+_DEVELOPMENT_WATCH_SECONDS = 5
 
 # The script gives the agent 4 s. On an overloaded node, the script itself can need much longer.
 _ALIVE_TIMEOUT_SECONDS = 60
@@ -129,7 +134,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         config_file=agent_config.SERVER_FILE,
         command=shell(SCRIPTS / "start_server.sh"),
         startup={
-            "exec_": {"command": shell(SCRIPTS / "vote.sh")},
+            "exec_": {"command": shell(SCRIPTS / "vote.sh", *_watch(settings))},
             "period_seconds": 1,
             "timeout_seconds": _VOTE_TIMEOUT_SECONDS,
             "failure_threshold": _VOTE_PROBES,
@@ -158,6 +163,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
             **management_environment(acl),
             **_management_generation(settings, acl),
         },
+        fields={"CONSUL_POD_REVISION": "metadata.labels['controller-revision-hash']"},
         host_aliases=[{"ip": ip, "hostnames": [_STAND_IN_HOST]} for ip in (_STAND_IN_IP, "127.0.0.1")],
         projections=[
             {"config_map": {"name": naming.bootstrap}},
@@ -198,6 +204,13 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
     )
     clients_spec = daemon_set_spec(cluster, files, clients) if clients.every_node else _spec(cluster, files, clients)
     return AgentSpecs(_spec(cluster, files, servers), clients_spec)
+
+
+def _watch(settings: Settings) -> list[str]:
+    """Return the arguments of vote.sh."""
+    if settings.production:
+        return [str(_PRODUCTION_WATCH_SECONDS)]
+    return [str(_DEVELOPMENT_WATCH_SECONDS), f"{agent_config.CONFIG_DIR}/{agent_config.BOOTSTRAP_FILE}"]
 
 
 def _has_leader(settings: Settings) -> ProbeArgsDict:
@@ -263,6 +276,12 @@ def client_minutes(settings: Settings) -> int:
     """Return how many minutes `pulumi up` waits for the clients."""
     per_client = _MINUTES_PER_CLIENT + math.ceil(settings.client_min_ready_seconds / 60)
     return _WAIT_MINUTES + settings.client_replicas * per_client
+
+
+def rollout_minutes(settings: Settings) -> int:
+    """Return how many minutes `pulumi up` waits for the servers and the clients together."""
+    clients = DAEMON_SET_MINUTES if settings.client_kind == DAEMON_SET else client_minutes(settings)
+    return server_minutes(settings.server_replicas) + clients
 
 
 def is_ignored(settings: Settings, live: StatefulSetSpec) -> bool:

@@ -41,7 +41,7 @@ class Acl:
 
     `agents` is the name of the Secret for the agents and the health check; `fill_tokens` fills it. The pre-flight check
     and the ACL Job read `management`. The ACL Job also reads `job` and `policies`. A new service token changes only
-    `job`, so no pod restarts.
+    `job`, so no pod restarts. `requests` are the files that `job` is to have.
     """
 
     tokens: Mapping[str, Token]
@@ -50,6 +50,7 @@ class Acl:
     management: Secret
     job: Secret
     policies: ConfigMap
+    requests: pulumi.Output[dict[str, str]]
 
     def current_secret_ids(self) -> pulumi.Output[dict[str, str]]:
         """Return the secret IDs of the tokens in use by token name, as a secret output."""
@@ -101,6 +102,7 @@ def create_acl(
         create_secret(f"{naming.name}-management", cluster, management, opts),
         create_secret(naming.acl, cluster, requests, opts),
         create_config_map(naming.acl, cluster, policies, opts),
+        requests,
     )
 
 

@@ -15,6 +15,7 @@ from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.consul.name_owners import name_owners
+from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.kubernetes.platform import MUTATING_POLICIES, VALIDATING_POLICIES, Api
 from consul_cluster.network.services import Services
 from consul_cluster.settings import Settings, SettingsError
@@ -92,9 +93,8 @@ def _until_in_effect(name: str, opts: pulumi.ResourceOptions) -> pulumi.Resource
     async def wait(_args: pulumi.ResourceHookArgs) -> None:
         await asyncio.sleep(_IN_EFFECT_SECONDS)
 
-    hook = pulumi.ResourceHook(name, wait)
-    hooks = pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook])
-    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks))
+    hook = resource_hook(name, wait)
+    return hooked(opts, pulumi.ResourceHookBinding(after_create=[hook], after_update=[hook]))
 
 
 def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:

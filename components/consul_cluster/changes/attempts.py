@@ -32,9 +32,19 @@ def needs_new_servers(record: Mapping[str, Any], settings: Settings) -> bool:
     """
     if SERVER_SETTINGS not in record:
         return record["servers"] != _hash_of_format_2(settings) or record["storageSize"] != settings.storage_size
+    return bool(_changed(record, settings))
+
+
+def restarts_servers(record: Mapping[str, Any], settings: Settings) -> bool:
+    """Return whether the servers restart after the update of this `record`. They do if it has an early format."""
+    restarting = {entry.key for entry in Settings.entries() if entry.setting.change.restarts_servers}
+    return SERVER_SETTINGS not in record or bool(restarting & _changed(record, settings))
+
+
+def _changed(record: Mapping[str, Any], settings: Settings) -> set[str]:
     defaults = {entry.key: _hash(entry.default_value()) for entry in Settings.entries() if not entry.required}
     before = defaults | record[SERVER_SETTINGS]
-    return any(before[key] != now for key, now in server_settings(settings).items())
+    return {key for key, now in server_settings(settings).items() if before[key] != now}
 
 
 def _is_known_from_start(entry: Entry) -> bool:

@@ -1,4 +1,4 @@
-"""The guard: a record in the stack's state, and resource hooks that refuse dangerous changes, also in previews."""
+"""The guard: a record in the stack's state, and resource hooks that refuse what only the engine knows."""
 
 import asyncio
 from collections.abc import Iterable, Mapping, Sequence
@@ -8,11 +8,12 @@ import pulumi
 from pulumi_kubernetes.core.v1 import PersistentVolume
 
 from consul_cluster.changes import mark
-from consul_cluster.changes.live_refusals import deleted, released, unchecked
+from consul_cluster.changes.live_refusals import deleted, misleading_alias, released, unchecked
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
+from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.order import known_after
 from consul_cluster.engine.output_values import hook_value, value_of
 from consul_cluster.settings import Settings
@@ -36,29 +37,21 @@ def create_guard(
 
     `accessors` are the accessor IDs of the declared ACL tokens.
 
-    All resources except the keys must depend on the record, so that a refusal comes before any other change. Nothing is
-    refused until the cluster was healthy once.
+    All resources except the keys must depend on the record. Its hook refuses what refused_changes cannot know: a key
+    with another value, and larger volumes of a StorageClass that does not allow them.
     """
     storage_classes = _storage_classes(name, update, opts)
 
     async def refuse(args: pulumi.ResourceHookArgs) -> None:
-        before, after = await hook_value(args.old_inputs, "input"), await hook_value(args.new_inputs, "input")
-        if update.storage_class:
-            before["storageClass"] = update.storage_class
-        running = Running(
-            # Not that of the record, so that a failed upgrade can be taken back.
-            image=update.confirmed.get("image", ""),
-            load_balanced=update.load_balanced,
-            fixed_volumes=not all([await value_of(each.allow_volume_expansion) for each in storage_classes]),
-            fixed_tokens=update.keeps_tokens,
-        )
-        # The record may be of an update that failed before every agent had its keys, so some agents have those of the
-        # record, and others those that were confirmed.
-        confirmed = {**before, **update.generations}
-        _raise_all(dict.fromkeys([*refusals(confirmed, after, running), *refusals(before, after)]))
+        if not update.last_record:
+            raise RefusedError(misleading_alias(name))
+        if update.healthy:
+            after = await hook_value(args.new_inputs, "input")
+            fixed = not all([await value_of(each.allow_volume_expansion) for each in storage_classes])
+            compared = {key: after[key] for key in (*fingerprints, "storageSize")}
+            _raise_all(refusals(update.last_record, compared, Running(fixed_volumes=fixed)))
 
-    hook = pulumi.ResourceHook(f"{name}-guard", refuse, pulumi.ResourceHookOptions(on_dry_run=True))
-    hooks = pulumi.ResourceHookBinding(before_update=[hook] if update.healthy else [])
+    hooks = pulumi.ResourceHookBinding(before_update=[resource_hook(f"{name}-guard", refuse, previews=True)])
     return pulumi.Stash(
         name,
         input={
@@ -68,8 +61,22 @@ def create_guard(
             ACCESSORS: known_after(storage_classes, accessors),
             REVOKED_ACCESSORS: accessors.apply(update.revoked),
         },
-        opts=_hooked(opts, hooks),
+        opts=hooked(opts, hooks),
     )
+
+
+def created_once(update: Update, fingerprint: str, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    """Return the options of a key, which must not be replaced if the record of a healthy cluster has its `fingerprint`.
+
+    The record's hook would refuse the new value only when the state has lost the old one.
+    """
+    if not update.healthy or fingerprint not in update.last_record:
+        return opts
+
+    async def refuse(_args: pulumi.ResourceHookArgs) -> None:
+        _raise_all(refusals({fingerprint: "old"}, {fingerprint: "new"}))
+
+    return hooked(opts, pulumi.ResourceHookBinding(before_create=[resource_hook(fingerprint, refuse, previews=True)]))
 
 
 def _storage_classes(name: str, update: Update, opts: pulumi.ResourceOptions) -> list["StorageClass"]:
@@ -99,8 +106,8 @@ class ServersGuard:
     """Refuses an update of the servers' StatefulSet that no pre-flight check of the same update has preceded.
 
     After an interrupted update, or a change by others, the StatefulSet may differ from the state while the pre-flight
-    check's Job does not, so Pulumi would not run it again. The guard also compares the numbers of servers again: after
-    an interrupted update, the record has the new number while the old number of servers still runs.
+    check's Job does not, so Pulumi would not run it again. The guard also compares the numbers of servers again: only
+    the engine knows the refreshed number, and every change of the pod template.
 
     It also refuses to create or update the StatefulSet while a server's volume is Released: the server could not start.
     A StatefulSet that Kubernetes is deleting is not updated either: Pulumi would wait for its pods until the time-out.
@@ -115,17 +122,16 @@ class ServersGuard:
         self._opts = opts
         # The event loop keeps only weak references to tasks.
         self._tasks: list[asyncio.Task[None]] = []
-        on_dry_run = pulumi.ResourceHookOptions(on_dry_run=True)
-        self._before_check = pulumi.ResourceHook(f"{name}-preflight", self._note_check, on_dry_run)
-        self._with_volumes = pulumi.ResourceHook(f"{name}-volumes", self._refuse_released, on_dry_run)
-        self._not_deleted = pulumi.ResourceHook(f"{name}-deleted", _refuse_deleted, on_dry_run)
-        self._before_update = pulumi.ResourceHook(f"{name}-servers", self._refuse, on_dry_run)
-        self._unblocked = pulumi.ResourceHook(f"{name}-stuck-pods", self._unblock)
+        self._before_check = resource_hook(f"{name}-preflight", self._note_check, previews=True)
+        self._with_volumes = resource_hook(f"{name}-volumes", self._refuse_released, previews=True)
+        self._not_deleted = resource_hook(f"{name}-deleted", _refuse_deleted, previews=True)
+        self._before_update = resource_hook(f"{name}-servers", self._refuse, previews=True)
+        self._unblocked = resource_hook(f"{name}-stuck-pods", self._unblock)
 
     def check(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the pre-flight check's Job."""
         hooks = pulumi.ResourceHookBinding(before_create=[self._before_check])
-        return _hooked(opts, hooks)
+        return hooked(opts, hooks)
 
     def servers(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the servers' StatefulSet, which must depend on the Job."""
@@ -133,12 +139,12 @@ class ServersGuard:
             before_create=[self._with_volumes],
             before_update=[self._not_deleted, self._with_volumes, self._before_update, self._unblocked],
         )
-        return _hooked(opts, hooks)
+        return hooked(opts, hooks)
 
     def clients(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the clients' StatefulSet."""
         hooks = pulumi.ResourceHookBinding(before_update=[self._not_deleted, self._unblocked])
-        return _hooked(opts, hooks)
+        return hooked(opts, hooks)
 
     async def _note_check(self, _args: pulumi.ResourceHookArgs) -> None:
         self._checked = True
@@ -166,10 +172,6 @@ class ServersGuard:
             generation = metadata["generation"] + (before["template"] != after["template"])
             # The update starts when the hook has returned.
             self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts)))
-
-
-def _hooked(opts: pulumi.ResourceOptions, hooks: pulumi.ResourceHookBinding) -> pulumi.ResourceOptions:
-    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hooks=hooks))
 
 
 def was_restarted(spec: Mapping[str, Any]) -> bool:

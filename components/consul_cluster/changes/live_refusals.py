@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Sequence
 
 from consul_cluster.changes.refusals import Refusal
+from consul_cluster.naming import Naming
 
 _LOST_STATE = Refusal(
     "the first `pulumi up` of a stack, if the namespace already has a cluster of the same name",
@@ -24,8 +25,13 @@ _MISSING_NAMESPACE = Refusal(
     "Consul cluster there",
     "Choose the right context; or, if the namespace was deleted, run pulumi refresh, then pulumi up again",
 )
+_FORGOTTEN_ALIAS = Refusal(
+    "another parent of the component, without an alias",
+    "Pulumi would create the cluster again with new keys, and then delete its objects",
+    "Add the old URN to the option aliases of the component, or set the parent back",
+)
 
-LIVE_REFUSALS = (_USED_NAMESPACE, _MISSING_NAMESPACE, _LOST_STATE)
+LIVE_REFUSALS = (_USED_NAMESPACE, _MISSING_NAMESPACE, _LOST_STATE, _FORGOTTEN_ALIAS)
 """The kinds of these refusals, for docs/security.md."""
 
 
@@ -42,6 +48,23 @@ def missing_namespace(namespace: str) -> str:
     return (
         f"Kubernetes has no namespace {namespace}, in which this cluster ran: {_MISSING_NAMESPACE.reason}. "
         f"{_MISSING_NAMESPACE.way}"
+    )
+
+
+def forgotten_alias(naming: Naming, old_urn: str) -> str:
+    """Return the message for a cluster that has another URN than in the state, and no alias."""
+    return (
+        f"The cluster {naming.name} in the namespace {naming.namespace} has another parent than in the stack's state, "
+        f"and no alias: {_FORGOTTEN_ALIAS.reason}. {_FORGOTTEN_ALIAS.way}. The old URN: {old_urn}"
+    )
+
+
+def misleading_alias(name: str) -> str:
+    """Return the message for a new cluster whose alias gives it the resources of another one."""
+    return (
+        f"An alias gives the cluster {name} the resources of a cluster with another name or namespace, or in another "
+        "Kubernetes cluster: Pulumi would replace its servers and volumes. Set the name, the namespace and the "
+        "provider back. If they are the same, run pulumi up with the old parent first"
     )
 
 

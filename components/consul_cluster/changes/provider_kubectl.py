@@ -107,8 +107,6 @@ async def kubectl_of(opts: pulumi.ResourceOptions, seconds: float | None = None)
     config = await provider_config(opts)
     if config is None:
         raise KubectlError("this preview does not know the provider's cluster yet")
-    if "renderYamlToDirectory" in config:
-        raise KubectlError("the provider only writes YAML files")
     kubectl = Kubectl(config, time.monotonic(), seconds) if seconds else Kubectl(config)
     # Without a context, kubectl would call localhost:8080. In a pod it calls the pod's cluster, as the provider does.
     if config or "KUBERNETES_SERVICE_HOST" not in os.environ:

@@ -3,7 +3,6 @@
 from typing import Any
 
 from consul_cluster.settings import Settings
-from consul_cluster.settings.generations import generation_name
 
 FIXED = {
     entry.key: entry.setting.change.refused_because
@@ -13,18 +12,15 @@ FIXED = {
 """The settings that can never change: the reason, by key."""
 
 # Keys of the record: the accessor IDs of the declared ACL tokens, those of tokens that were declared before, the
-# fingerprint of the first seed of ACL tokens, and the keys of the settings that are secrets.
+# fingerprints of the first CA key, gossip key and seed of ACL tokens, and the keys of the settings that are secrets.
 ACCESSORS = "accessors"
 REVOKED_ACCESSORS = "revokedAccessors"
+CA_KEY = "caKey"
+GOSSIP_KEY = "gossipKey"
 ACL_SEED = "aclSeed"
 SECRET_KEYS = "secretKeys"  # noqa: S105 - the name of a list of keys
 
 _RECORDED = {entry.key for entry in Settings.entries() if entry.setting.change.recorded}
-
-
-def fingerprint_name(setting: str, generation: int) -> str:
-    """Return the key under which the record has the fingerprint of a key; `setting` lists the key's generations."""
-    return generation_name(setting.removesuffix("s"), generation)
 
 
 def record(settings: Settings) -> dict[str, Any]:

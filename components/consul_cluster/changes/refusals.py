@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
 
-from consul_cluster.changes.record import ACL_SEED, FIXED, SECRET_KEYS
+from consul_cluster.changes.record import ACL_SEED, CA_KEY, FIXED, GOSSIP_KEY, SECRET_KEYS
 from consul_cluster.image_references import oldest_source, tag_version
 from consul_cluster.quorum import majority, tolerated_losses
 from consul_cluster.settings import PROJECT
@@ -360,13 +360,13 @@ REFUSALS = (
         f"a new value of {_CA_KEY}",
         "agents with old and with new certificates would not trust each other",
         f"Keep it, or {_ROTATE_CA}",
-        partial(_new_key, "caKey", _CA_KEY, _ROTATE_CA),
+        partial(_new_key, CA_KEY, _CA_KEY, _ROTATE_CA),
     ),
     Refusal(
         "a new value of a gossip key",
         "agents with the old and with the new key could not talk to each other",
         f"Keep it, or {_ROTATE}",
-        partial(_new_key, "gossipKey", "a gossip key", _ROTATE),
+        partial(_new_key, GOSSIP_KEY, "a gossip key", _ROTATE),
     ),
     Refusal(
         "a new value of a seed of ACL tokens",

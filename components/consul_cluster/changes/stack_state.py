@@ -7,6 +7,20 @@ from typing import Any
 from consul_cluster.engine.stack import State
 from consul_cluster.identity import COMPONENT_TYPE
 
+OUTPUTS_TYPE = f"{COMPONENT_TYPE}Outputs"
+"""The type of the child that has a copy of the component's outputs."""
+
+
+def qualified_type(urn: str) -> str:
+    """Return the type of a resource after those of its parents, joined by `$`."""
+    return urn.split("::")[2]
+
+
+def last_outputs(state: State, name: str) -> dict[str, Any]:
+    """Return the outputs that the last update has given the cluster of this name."""
+    own = (outputs for urn, outputs in state.items() if urn.endswith(f"{COMPONENT_TYPE}::{name}"))
+    return next(filter(None, (*own, *outputs_of(state, OUTPUTS_TYPE, name).values())), dict[str, Any]())
+
 
 def outputs_of(state: State, kind: str, name: str) -> dict[str, dict[str, Any]]:
     """Return the outputs of the children of ConsulClusters with this type and name, by URN."""

@@ -11,7 +11,7 @@ from consul_cluster.changes import mark
 from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, server_settings
 from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
 from consul_cluster.changes.refusals import refusals
-from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of
+from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.stack import State, is_connected
 from consul_cluster.naming import Naming
 from consul_cluster.settings import PROJECT, Settings, quantity
@@ -46,11 +46,13 @@ class Update:
     storage_nodes: tuple[str, ...] = field(default=(), compare=False)
     """The nodes of the last update's volumes."""
     types: frozenset[str] = frozenset()
-    """The types of the stack's resources, such as `kubernetes:core/v1:Service`."""
+    """The types of the cluster's resources, such as `kubernetes:core/v1:Service`."""
     protects_data: bool = False
     """Whether Pulumi must not delete or replace the servers, their volumes and their namespace."""
     record: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """What the next update needs to know, except fingerprints and accessor IDs, which are outputs."""
+    last_record: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
+    """The record of the last update, whether it succeeded or not; empty before the first."""
     confirmed: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """What the last successful health check confirmed of every agent (changes.mark); empty before the first."""
     generations: Mapping[str, list[int]] = field(default_factory=dict[str, list[int]])
@@ -69,6 +71,8 @@ class Update:
     """The namespaces that this update takes out of `mesh_namespaces`."""
     servers_uid: str = ""
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
+    running_servers: int = 0
+    """The number of replicas of that StatefulSet."""
     has_namespace: bool = False
     """Whether an earlier update has created the namespace."""
     filled_secrets: bool = False
@@ -112,7 +116,7 @@ class Update:
 
 
 def read_update(name: str, settings: Settings, state: State) -> Update:
-    """Return what the stack's state says about this update of the cluster `name`.
+    """Return what the cluster's part of the stack's state (changes.own_state) says about this update.
 
     Raises RunError if the namespace cannot change as the settings say.
     """
@@ -125,7 +129,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
     Raises RunError if the namespace cannot change as the settings say.
     """
     namespace, naming = settings.namespace, Naming(name, settings.namespace)
-    before, confirmed = _recorded(name, namespace, state)
+    before, confirmed = _recorded(name, state)
     created = outputs_of(state, "kubernetes:core/v1:Namespace", name).values()
     has_namespace = namespace in {outputs.get("metadata", {}).get("name") for outputs in created}
     _check_owner(settings, before, has_namespace=has_namespace)
@@ -143,7 +147,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
             attempt, servers = attempt + 1, settings.server_replicas
     starts_over = attempt > 1 and not healthy
     unfinished = healthy and generations(mark.confirmed(before)) != generations(confirmed)
-    stateful_sets = objects_in(state, "kubernetes:apps/v1:StatefulSet", name, namespace)
+    stateful_set = next(objects_in(state, "kubernetes:apps/v1:StatefulSet", name, namespace), dict[str, Any]())
     return Update(
         healthy=healthy,
         prepares=healthy and _prepares(settings, confirmed),
@@ -152,7 +156,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         used_volumes=used,
         storage_class=before.get("storageClass") or (_assigned_class(naming, before, state) if healthy else ""),
         storage_nodes=tuple(before.get("storageNodes", ())),
-        types=frozenset(urn.split("::")[2].rpartition("$")[2] for urn in state),
+        types=frozenset(qualified_type(urn).rpartition("$")[2] for urn in state),
         protects_data=settings.production and not starts_over,
         record={
             **record(settings),
@@ -166,6 +170,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
             # The policies accept servers without protection only while a cluster starts over.
             **({"startsOver": True} if starts_over else {}),
         },
+        last_record=before,
         confirmed=confirmed,
         generations=generations(confirmed) if healthy else settings.generations,
         accessors=frozenset([*before.get(ACCESSORS, ()), *before.get(REVOKED_ACCESSORS, ())]),
@@ -179,14 +184,15 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
         left_mesh=tuple(each for each in before.get("meshNamespaces", ()) if each not in settings.mesh_namespaces),
-        servers_uid=next((each["metadata"].get("uid", "") for each in stateful_sets), ""),
+        servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
+        running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         has_namespace=has_namespace,
         filled_secrets=any(objects_in(state, _SECRET_PATCH, name, namespace)),
         adopts=adopts,
     )
 
 
-def _recorded(name: str, namespace: str, state: State) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
+def _recorded(name: str, state: State) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
     """Return the record of the last update, and what the last successful health check confirmed of every agent.
 
     The record is empty before the first update. The second value is empty if the cluster was never healthy.
@@ -194,10 +200,7 @@ def _recorded(name: str, namespace: str, state: State) -> tuple[Mapping[str, Any
     records = {urn: outputs["input"] for urn, outputs in outputs_of(state, "pulumi:index:Stash", name).items()}
     if not records:
         return {}, {}
-    # Two clusters of a stack may have the same name, below different parents, but they have different namespaces. If
-    # neither has this namespace, rather refuse too much than nothing.
-    own = {urn: found for urn, found in records.items() if found["namespace"] == namespace} or records
-    urn, before = own.popitem() if len(own) == 1 else ("", dict[str, Any]())
+    urn, before = records.popitem()
     marked = state.get(f"{urn}{mark.SUFFIX}")
     if marked is None and int(before.get("attempt", _BEFORE_ATTEMPTS)) != _BEFORE_ATTEMPTS:
         return before, {}

@@ -5,6 +5,8 @@ from typing import Any, TypeVar
 
 import pulumi
 
+from consul_cluster.engine.failures import has_failed
+
 _beside = 0
 
 T = TypeVar("T")
@@ -43,12 +45,16 @@ def known_after(resources: Sequence[pulumi.CustomResource], value: pulumi.Output
     """Return an output with the same value that resolves after the resources are created or updated.
 
     A resource that uses the output waits for them, but the stack's state has no dependency. This is for an order that
-    differs between updates: if a dependency changed its direction, updates with targets would fail.
+    differs between updates: if a dependency changed its direction, updates with targets would fail. Only a resource
+    that has failed becomes a dependency, so that `--continue-on-error` skips what comes after it.
     """
 
-    async def wait(known: T) -> T:
+    async def wait() -> list[pulumi.CustomResource]:
         for resource in resources:
             await resource.id.future()
-        return known
+        return [resource for resource in resources if await has_failed(resource)]
 
-    return value.apply(wait)
+    def after(failed: Sequence[pulumi.CustomResource]) -> pulumi.Output[T]:
+        return pulumi.Output.all(*(resource.urn for resource in failed)).apply(lambda _: value)
+
+    return pulumi.Output.from_input(wait()).apply(after)

@@ -9,7 +9,9 @@ from typing import Any
 import pulumi
 
 _PACKAGE = "kubernetes"
-_KEYS = ("kubeconfig", "context", "cluster", "renderYamlToDirectory")
+_KEYS = ("kubeconfig", "context", "cluster")
+
+RENDER = "renderYamlToDirectory"
 
 _UPSERT = "upsertExistingObjects"
 
@@ -26,6 +28,11 @@ async def provider_config(opts: pulumi.ResourceOptions) -> dict[str, str] | None
     return config if config is not None and all(isinstance(value, str) for value in config.values()) else None
 
 
+async def provider_renders(opts: pulumi.ResourceOptions) -> bool:
+    """Return whether the provider writes YAML files instead of calling Kubernetes."""
+    return bool(await _values(opts, (RENDER,)))
+
+
 async def provider_without_upsert(opts: pulumi.ResourceOptions) -> str:
     """Return the provider's version if the provider fails to create an object that exists; else an empty string."""
     values = await _values(opts, ("version", _UPSERT))
@@ -39,7 +46,7 @@ async def provider_without_upsert(opts: pulumi.ResourceOptions) -> str:
 async def _values(opts: pulumi.ResourceOptions, keys: Sequence[str]) -> dict[str, Any] | None:
     """Return those of the provider's `keys` that are set; None if a preview does not know the provider."""
     values: Mapping[str, Any]
-    if provider := _explicit_provider(opts):
+    if provider := explicit_provider(opts):
         found: Any = await pulumi.runtime.invoke_async(_READ_RESOURCE, {"urn": provider.urn})
         if "state" not in found:
             return None
@@ -49,7 +56,7 @@ async def _values(opts: pulumi.ResourceOptions, keys: Sequence[str]) -> dict[str
     return {key: values[key] for key in keys if values.get(key)}
 
 
-def _explicit_provider(opts: pulumi.ResourceOptions) -> pulumi.ProviderResource | None:
+def explicit_provider(opts: pulumi.ResourceOptions) -> pulumi.ProviderResource | None:
     """Return the provider that the children of a component inherit from its options, in the SDK's order."""
     listed = opts.providers.values() if isinstance(opts.providers, Mapping) else opts.providers or ()
     inherited = opts.parent and opts.parent.get_provider(f"{_PACKAGE}:core/v1:Pod")

@@ -5,6 +5,7 @@ from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.agents.additions import extra_mounts, extra_volumes
 from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.agents.memory import NEED_METRICS, limit_bytes, with_memory
 from consul_cluster.agents.mounts import CONFIG_MOUNT, GOSSIP_MOUNT, MANAGEMENT_MOUNT, gossip_volume, management_volume
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
@@ -28,8 +29,11 @@ from consul_cluster.trust.keys import Keys
 # server for unhealthy for some seconds (last_contact_threshold, 200 ms).
 _TIMEOUT_SECONDS = 120
 
-# How long the check may wait until the members answer with the keys that they have.
-_KEYS_MINUTES = _TIMEOUT_SECONDS // 60
+# How long the check may wait until the members answer with their need of memory, and then with their keys.
+_ANSWERS_MINUTES = 2 * _TIMEOUT_SECONDS // 60
+
+# What the check itself needs, so that it can refuse a smaller limit of the clients.
+_LEAST_MEMORY = "128Mi"
 
 # A server leaves within 90 s and Raft confirms it within 30 s, or the check fails (preflight.sh).
 _MINUTES_TO_LEAVE = 3
@@ -68,6 +72,10 @@ def create_preflight(
             "RELOAD_TIMEOUT": str(RELOAD_MINUTES * 60),
             "ELECTION_SECONDS": str(election_seconds(settings)),
             "OLDEST_SOURCE": dotted(oldest_source(tag_version(settings.image))),
+            "SERVER_MEMORY": str(limit_bytes(settings.server_resources) or ""),
+            "CLIENT_MEMORY": str(limit_bytes(settings.client_resources) or ""),
+            "NEED_METRICS": "|".join(NEED_METRICS),
+            "CLIENT_SERVICE": naming.host(naming.clients),
             "ALLOW_DEGRADED": str(settings.allow_degraded).lower(),
             "STARTS_OVER": str(cluster.update.starts_over).lower(),
             **({"INTERRUPTIONS": str(interruptions)} if interruptions else {}),
@@ -76,8 +84,9 @@ def create_preflight(
         _TIMEOUT_SECONDS,
         minutes=JOB_MINUTES
         + RELOAD_MINUTES
-        + _KEYS_MINUTES
+        + _ANSWERS_MINUTES
         + (cluster.update.servers_so_far - settings.server_replicas) * _MINUTES_TO_LEAVE,
+        resources=with_memory(settings.client_resources, _LEAST_MEMORY),
         # If a Secret or a ConfigMap of extra_volumes is missing, this Job does not start, instead of a server.
         volumes=[
             {"name": CONFIG_MOUNT["name"], "config_map": {"name": files.config.metadata.name}},

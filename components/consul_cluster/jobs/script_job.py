@@ -54,8 +54,8 @@ class Script:
 
 
 def run_of(job: Job) -> pulumi.Output[str]:
-    """Return what changes whenever the Job runs again: the UID of its object."""
-    return job.metadata.apply(lambda metadata: metadata.uid or "")
+    """Return what changes whenever the Job runs again: its generated name, which a saved plan also has."""
+    return job.metadata.apply(lambda metadata: metadata.name or "")
 
 
 def create_job(name: str, cluster: Cluster, files: AgentFiles, script: Script, opts: pulumi.ResourceOptions) -> Job:

@@ -234,6 +234,15 @@ copy_keyring() {
 # instance with a host name has no address.
 recursor_options() { sed -n 's/^nameserver  */-recursor=/p' "${CONSUL_RESOLV_CONF:-/dev/null}"; }
 
+# The file with the time at which the startup probe first saw this server's agent vote.
+VOTING_SINCE="${TMPDIR:-/tmp}/voting-since"
+
+# The file with the time at which the first agent of this pod started.
+FIRST_START="${TMPDIR:-/tmp}/first-start"
+
+# If the pod has had an agent before, print an option that tells the health check when the first one started, and when this one does.
+restart_options() { if [ -s "$FIRST_START" ]; then echo "-node-meta=restarted:$(cat "$FIRST_START"),$(now)"; else now >"$FIRST_START"; fi; }
+
 # `empty_agent IP PORT OPTION… &`: become an agent that keeps nothing, and serves only HTTP. It asks itself for its address family.
 empty_agent() {
     local ip="$1" port="$2"

@@ -12,7 +12,10 @@ from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import lost_state, missing_namespace, used_namespace
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
-from consul_cluster.engine.output_values import value_of
+from consul_cluster.engine.existence import NoAnswerError, exists
+from consul_cluster.engine.hooks import hooked, resource_hook
+from consul_cluster.engine.mocks import is_mocked
+from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import stack_name
 from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.protection import protected, retained
@@ -25,12 +28,39 @@ _POD_SECURITY = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in 
 _OWNER = f"{PROJECT}/owner"
 
 
+def refuse_takeover(
+    naming: Naming, settings: Settings, update: Update, component: pulumi.Resource, opts: pulumi.ResourceOptions
+) -> None:
+    """Raise RunError if this update would take over the namespace of others, or the Secrets of a running cluster.
+
+    Pulumi takes over every object that exists, and `pulumi destroy` then deletes it. A preview sees such objects in the
+    answers to its dry runs; an update must ask first. `opts` are those of the component.
+    """
+    if pulumi.runtime.is_dry_run() or is_mocked() or update.adopts:
+        return
+    namespace, child = naming.namespace, pulumi.ResourceOptions(parent=component)
+    try:
+        if settings.create_namespace and not update.has_namespace:
+            if not result_of(exists("kubernetes:core/v1:Namespace", namespace, opts)):
+                return
+            metadata = result_of(value_of(Namespace.get(f"{naming.name}-existing", namespace, child).metadata))
+            if metadata and (user := other_user(metadata, _owner(naming), dry_run=False)):
+                raise pulumi.RunError(used_namespace(namespace, user))
+        for name in () if update.filled_secrets else (naming.name, naming.clients):
+            if result_of(exists("kubernetes:core/v1:Secret", f"{namespace}/{name}", opts)) and result_of(
+                value_of(Secret.get(f"{name}-existing", f"{namespace}/{name}", child).data)
+            ):
+                raise pulumi.RunError(lost_state(namespace, naming.name))
+    except NoAnswerError as error:
+        pulumi.warn(f"Cannot check whether others use the namespace {namespace}: {error}", component)
+
+
 def create_namespace(naming: Naming, settings: Settings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
     """Create the namespace, unless the settings say that it exists. Return the cluster in it.
 
     In production `pulumi destroy` keeps it: deleting it would delete the volumes' claims.
 
-    A preview raises RunError if others have created the namespace: Pulumi takes over every object that exists.
+    A preview raises RunError if others have created the namespace. An update has called `refuse_takeover`.
     """
     if not settings.create_namespace:
         return Cluster(naming, settings, update, pulumi.Output.from_input(settings.namespace))
@@ -38,25 +68,21 @@ def create_namespace(naming: Naming, settings: Settings, update: Update, opts: p
     async def refuse(_args: pulumi.ResourceHookArgs) -> None:
         raise RefusedError(missing_namespace(settings.namespace))
 
-    hook = pulumi.ResourceHook(f"{naming.name}-namespace", refuse, pulumi.ResourceHookOptions(on_dry_run=True))
-    missing = [hook] if update.healthy and update.has_namespace else []
-    hooked = pulumi.ResourceOptions(hooks=pulumi.ResourceHookBinding(before_create=missing))
-    owner = f"{naming.name} of the stack {stack_name()}"
+    if update.healthy and update.has_namespace:
+        hook = resource_hook(f"{naming.name}-namespace", refuse, previews=True)
+        opts = hooked(opts, pulumi.ResourceHookBinding(before_create=[hook]))
     namespace = Namespace(
         naming.name,
         metadata={
             "name": settings.namespace,
             "labels": naming.labels() | _POD_SECURITY,
-            "annotations": owner_annotations(owner),
+            "annotations": owner_annotations(_owner(naming)),
         },
-        opts=protected(
-            retained(pulumi.ResourceOptions.merge(opts, hooked), when=settings.production),
-            when=update.protects_data,
-        ),
+        opts=protected(retained(opts, when=settings.production), when=update.protects_data),
     )
 
     def name(metadata: ObjectMeta) -> str:
-        if user := other_user(metadata, owner):
+        if user := other_user(metadata, _owner(naming), dry_run=True):
             raise pulumi.RunError(used_namespace(settings.namespace, user))
         return settings.namespace
 
@@ -92,6 +118,10 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
     return replace(cluster, namespace=checked.apply(lambda known: known[0]))
 
 
+def _owner(naming: Naming) -> str:
+    return f"{naming.name} of the stack {stack_name()}"
+
+
 def owner_annotations(owner: str) -> dict[str, str]:
     """Return the annotations that name the owner of a namespace.
 
@@ -101,10 +131,10 @@ def owner_annotations(owner: str) -> dict[str, str]:
     return {_OWNER: owner, f"{_OWNER}-{hashlib.sha256(owner.encode()).hexdigest()[:8]}": owner}
 
 
-def other_user(metadata: ObjectMeta, owner: str) -> str:
+def other_user(metadata: ObjectMeta, owner: str, *, dry_run: bool) -> str:
     """Return who else uses the namespace that a new stack would create, as a predicate; empty if nobody does. Pure.
 
-    `metadata` is the answer to the preview's dry run.
+    With `dry_run`, `metadata` is the answer to a preview, which has added this stack's annotations.
     """
     if not metadata.resource_version:  # the namespace does not exist
         return ""
@@ -113,7 +143,8 @@ def other_user(metadata: ObjectMeta, owner: str) -> str:
         return f"belongs to {' and '.join(sorted(owners))}"
     entries = metadata.managed_fields or []
     others = [entry.manager for entry in entries if _OWNER not in str(entry.fields_v1)]
-    if len(entries) - len(others) > 1:
-        # Not only the dry run has set the annotation: so has this stack, before it was interrupted or destroyed.
+    if len(entries) - len(others) > dry_run:
+        # This stack has set the annotation, before it was interrupted or destroyed.
         return ""
-    return f"was created by {' and '.join(sorted({*filter(None, others)}))}, not by this stack"
+    creators = " and ".join(sorted({*filter(None, others)})) or "somebody else"
+    return f"was created by {creators}, not by this stack"

@@ -11,9 +11,10 @@ from typing import Any
 import pulumi
 
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
+from consul_cluster.engine.hooks import resource_hook
 from consul_cluster.engine.output_values import hook_value
 from consul_cluster.identity import selector
-from consul_cluster.kubernetes.pod_state import obstacle, with_remedy
+from consul_cluster.kubernetes.pod_state import crash, obstacle, with_remedy
 
 # The time between two looks. Most Jobs end before the first look.
 _SECONDS = 10
@@ -32,7 +33,7 @@ def watch_job(name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.R
 
 
 def watch_stateful_set(name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.ResourceHookBinding:
-    """Return the hooks that warn of a StatefulSet's pod that stays Pending or is refused. They need kubectl."""
+    """Return the hooks that warn of an agent's pod that stays Pending, crashes or is refused. They need kubectl."""
     return _Watch(name, _look_at_stateful_set, _AGENT_LOOKS, minutes, opts).hooks
 
 
@@ -43,10 +44,7 @@ class _Watch:
         """Prepare the hooks. A pod is named when so many `looks` in a row have found an obstacle."""
         self._look, self._looks, self._minutes, self._opts = look, looks, minutes, opts
         self._task: asyncio.Task[None] | None = None
-        start, stop = (
-            pulumi.ResourceHook(f"{name}-starts", self._start),
-            pulumi.ResourceHook(f"{name}-ends", self._stop),
-        )
+        start, stop = resource_hook(f"{name}-starts", self._start), resource_hook(f"{name}-ends", self._stop)
         self.hooks = pulumi.ResourceHookBinding(
             before_create=[start], after_create=[stop], before_update=[start], after_update=[stop]
         )
@@ -97,12 +95,14 @@ def _look_at_job(kubectl: Kubectl, metadata: Object) -> tuple[str, str]:
 
 
 def _look_at_stateful_set(kubectl: Kubectl, metadata: Object) -> tuple[str, str]:
-    """Look at the oldest pod that is Pending, or else for a pod that Kubernetes has refused."""
+    """Look at the oldest pod that is Pending or has crashed, or else for a pod that Kubernetes has refused."""
     namespace, name = metadata["namespace"], metadata["name"]
     live = kubectl.get(namespace, "statefulset", name)
     pods = _sorted(kubectl, namespace, "pods", selector(live["spec"]["selector"]["matchLabels"]))
     if pending := [pod for pod in pods if pod["status"]["phase"] == "Pending"]:
         return _pending(kubectl, pending[0])
+    if crashed := next(filter(crash, pods), None):
+        return f"The pod {crashed['metadata']['name']}", crash(crashed)
     return f"A pod of the StatefulSet {name}", _refusal(kubectl, live) if len(pods) < live["spec"]["replicas"] else ""
 
 

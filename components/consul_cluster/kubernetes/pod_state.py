@@ -48,6 +48,16 @@ def obstacle(pod: Mapping[str, Any]) -> str:
     return state if pod["status"]["phase"] == "Pending" and ": " in state and not state.endswith(_STARTING) else ""
 
 
+def crash(pod: Mapping[str, Any]) -> str:
+    """Return how the agent of a pod has ended, if it has, and is not ready again; otherwise nothing."""
+    for container in pod["status"].get("containerStatuses", ()):
+        ended = container["state"].get("terminated") or container.get("lastState", {}).get("terminated")
+        if container["name"] == AGENT and ended and not container["ready"] and pod_state(pod) != ENDING:
+            said = ended.get("message", "").strip().rpartition("\n")[2] or "nothing"
+            return f"Crash: the agent has ended with {ended['reason']}, exit code {ended['exitCode']}. It said: {said}"
+    return ""
+
+
 def with_remedy(refusal: str) -> str:
     """Return Kubernetes' refusal of a pod. If a quota demands requests or limits, add which settings to set."""
     # Such as: failed quota: team: must specify limits.cpu for: script; requests.memory for: script

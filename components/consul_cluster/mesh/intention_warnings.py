@@ -1,4 +1,4 @@
-"""Warn in a preview of services in intentions that no setting and no annotation knows: probably typing errors. Pure.
+"""Warn of services in intentions that no setting and no annotation knows: probably typing errors. Pure.
 
 They are not refused: an intention may come before its application, and tokens of others can register any service.
 """

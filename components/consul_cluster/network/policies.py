@@ -108,6 +108,8 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # The health check checks the certificate at every port.
     yield health, servers, tcp(*SERVER_TLS_PORTS)
     yield health, clients, tcp(*CLIENT_TLS_PORTS)
+    # The pre-flight check asks how much memory they need.
+    yield preflight, clients, tcp(HTTPS_PORT)
     # A resolver may run on the node or outside the cluster, and not every network plug-in can select it by its address.
     resolvers = [*_KUBERNETES_DNS, *in_addresses(settings.dns_addresses)] if settings.dns_addresses else _ANYBODY
     yield every_pod, resolvers, _tcp_and_udp(53)

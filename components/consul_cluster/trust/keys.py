@@ -7,14 +7,16 @@ and RandomUuid is the value itself, and Pulumi never encrypts an ID (pulumi/pulu
 import base64
 import hashlib
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 import pulumi
 import pulumi_random as random
 import pulumi_tls as tls
 
-from consul_cluster.changes.record import ACL_SEED, fingerprint_name
+from consul_cluster.changes.guard import created_once
+from consul_cluster.changes.record import ACL_SEED, CA_KEY, GOSSIP_KEY
+from consul_cluster.changes.update import Update
 from consul_cluster.engine.mocks import computed
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.settings import Settings
@@ -55,8 +57,8 @@ class Keys:
     @property
     def fingerprints(self) -> dict[str, pulumi.Output[str]]:
         """Return what the record has of the keys and seeds, by its name there; fingerprints are not secret."""
-        ca = {fingerprint_name(CA_KEYS, generation): key.identity for generation, key in self.ca.items()}
-        gossip = {fingerprint_name(GOSSIP_KEYS, generation): key for generation, key in self.gossip.items()}
+        ca = {generation_name(CA_KEY, generation): key.identity for generation, key in self.ca.items()}
+        gossip = {generation_name(GOSSIP_KEY, generation): key for generation, key in self.gossip.items()}
         seeds = {generation_name(ACL_SEED, generation): seed for generation, seed in self.acl.items()}
         secrets = {**ca, **gossip, **seeds}
         return {name: pulumi.Output.unsecret(secret.apply(fingerprint)) for name, secret in secrets.items()}
@@ -87,20 +89,21 @@ def create_keys(
     name: str,
     settings: Settings,
     given: Mapping[int, GivenCa],
-    before: Mapping[str, Sequence[int]],
+    update: Update,
     opts: pulumi.ResourceOptions,
 ) -> Keys:
     """Create the keys and seeds, except the keys of the CAs that are `given`.
 
     In production, protect the keys and seeds that are in use both before and after this update: their generation is the
-    first one in a setting, in `before` and now. Others may be removed later, or never come into use if the update is
-    refused.
+    first one in a setting, as confirmed and as declared. Others may be removed later, or never come into use if the
+    update is refused.
     """
-    declared = settings.generations
+    before, declared = update.generations, settings.generations
 
-    def options(generation: int, *names: str) -> pulumi.ResourceOptions:
+    def options(recorded: str, generation: int, *names: str) -> pulumi.ResourceOptions:
         in_use = any(generation == before[name][0] == declared[name][0] for name in names)
-        return protected(opts, when=settings.production and in_use)
+        once = created_once(update, generation_name(recorded, generation), opts)
+        return protected(once, when=settings.production and in_use)
 
     def ca_key(generation: int) -> CaKey:
         if generation in given:
@@ -113,17 +116,17 @@ def create_keys(
             generation_name(f"{name}-ca", generation),
             algorithm="ECDSA",
             ecdsa_curve=CURVE,
-            opts=options(generation, CA_KEYS),
+            opts=options(CA_KEY, generation, CA_KEYS),
         )
         return CaKey(computed(key.public_key_pem), computed(key.private_key_pem))
 
     ca = {generation: ca_key(generation) for generation in settings.ca_keys}
     gossip = {
-        generation: _password(f"{name}-gossip", generation, options(generation, GOSSIP_KEYS)).apply(gossip_key)
+        generation: _password(f"{name}-gossip", generation, options(GOSSIP_KEY, generation, GOSSIP_KEYS))
         for generation in settings.gossip_keys
     }
     acl = {
-        generation: _password(f"{name}-acl", generation, options(generation, *TOKEN_SETTINGS))
+        generation: _password(f"{name}-acl", generation, options(ACL_SEED, generation, *TOKEN_SETTINGS))
         for generation in sorted({generation for name in TOKEN_SETTINGS for generation in declared[name]})
     }
     # Also without snapshots: if they are turned off and on again, the password must be the same.
@@ -131,7 +134,7 @@ def create_keys(
         generation: _password(f"{name}-snapshot", generation, protected(opts, when=settings.production))
         for generation in range(1, settings.snapshot_key + 1)
     }
-    return Keys(ca, gossip, acl, snapshot)
+    return Keys(ca, {generation: key.apply(gossip_key) for generation, key in gossip.items()}, acl, snapshot)
 
 
 def _password(name: str, generation: int, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:

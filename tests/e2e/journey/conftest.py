@@ -12,7 +12,7 @@ from tests.support.applications import on_every_node
 from tests.support.consul import Consul
 from tests.support.journey import EVERYTHING, Upgrade, under_load
 from tests.support.local_kubernetes import local_kubernetes
-from tests.support.mesh import caller_and_stores, key_of_store, prepare
+from tests.support.mesh import caller_and_stores, prepare
 from tests.support.pods import restricted_namespace
 from tests.support.releases import LAST_RELEASE, extracted
 from tests.support.settings import E2E_NAMESPACE, SNAPSHOTS_ON_CLAIM, snapshot_claim
@@ -72,7 +72,6 @@ def upgrade(cluster: LocalKubernetes, old_stack: Stack, apps: Consul, mesh: Cons
     """Update the stack under load to this checkout and its version of Consul; return what happened."""
     consul = Consul(cluster.kubeconfig, E2E_NAMESPACE, old_stack.outputs()["managementToken"])
     urns, objects, servers = old_stack.urns(), consul.lasting_objects(), consul.uids("server")
-    mesh_key = key_of_store(mesh)
     # Snapshots begin with this update, because their claim needs the namespace.
     cluster.add_image(loaded_images.RESTIC)
     cluster.kubectl.apply([snapshot_claim(E2E_NAMESPACE)])
@@ -80,7 +79,7 @@ def upgrade(cluster: LocalKubernetes, old_stack: Stack, apps: Consul, mesh: Cons
     old_stack.configure(old_stack.settings | SNAPSHOTS_ON_CLAIM | {"image": toolchain.CONSUL_IMAGE})
     with under_load(old_stack, consul, apps, mesh), consul.watched("server", 3) as missing:
         old_stack.up()
-    return Upgrade(urns, objects, servers, mesh_key, max(missing))
+    return Upgrade(urns, objects, servers, max(missing))
 
 
 @pytest.fixture(scope="package")

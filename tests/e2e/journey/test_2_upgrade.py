@@ -1,6 +1,5 @@
 """One update under load takes a stack of the last release to this checkout, and to its version of Consul."""
 
-from tests.support.mesh import key_of_store
 from tools import toolchain
 
 
@@ -13,7 +12,3 @@ def test_the_upgrade_restarts_one_server_at_a_time(upgrade, consul):
 def test_the_upgrade_replaces_nothing(upgrade, stack, consul):
     assert upgrade.urns <= stack.urns()
     assert upgrade.lasting_objects <= consul.lasting_objects()
-
-
-def test_the_upgrade_replaces_the_keys_that_anybody_could_read(upgrade, mesh):
-    assert key_of_store(mesh) != upgrade.mesh_key

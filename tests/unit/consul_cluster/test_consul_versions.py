@@ -133,7 +133,7 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
     async def upgrade_from(tag: str) -> tuple[list[Any], list[str]]:
         update = Update(confirmed={"image": consul(tag)})
         live = read_live_cluster(NAMING, settings, update, pulumi.ResourceOptions())
-        return [*outdated_envoys(settings, update, live.old_envoys)], [*live_warnings(settings, live, preview=False)]
+        return [*outdated_envoys(settings, update, live.old_envoys)], [*live_warnings(settings, live)]
 
     assert asyncio.run(upgrade_from("2.1.0")) == ([], [])
     (problem,), warnings = asyncio.run(upgrade_from("1.22.7"))

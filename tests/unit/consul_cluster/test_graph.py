@@ -111,7 +111,7 @@ def test_most_of_what_pods_mount_is_immutable_and_named_by_pulumi() -> None:
     mounted |= recorder.of_kind("ConfigMap")
     for read_at_start in ("consul-bootstrap", "consul-addresses", "consul-client-addresses", "consul-formed"):
         assert mounted.pop(read_at_start)["metadata"]["name"] == read_at_start
-    assert len(mounted) == 4
+    assert len(mounted) == 5
     for inputs in mounted.values():
         assert inputs["immutable"] is True
         assert "name" not in inputs["metadata"]
@@ -131,7 +131,8 @@ def test_clients_restart_in_the_update_after_one_that_removed_a_ca() -> None:
         assert set(recorder.of_kind("SelfSignedCert")) == names
         assert {name for name in recorder.of_kind("PrivateKey") if "ca" in name} == names
         assert recorder.outputs["caCertificate"] == "CA CERTIFICATE" * len(ca_keys)
-        state |= stash("consul-healthy", recorder.inputs["Stash consul-healthy"]["input"])
+        for name in ("consul", "consul-healthy"):
+            state |= stash(name, recorder.inputs[f"Stash {name}"]["input"])
     assert restarts == [None, None, None, "1", "1", "1", "2"]
 
 
@@ -145,6 +146,7 @@ def test_adding_servers_restarts_none() -> None:
     assert changed(before, after) == {
         "ConfigMap consul-addresses",
         "ConfigMap consul-bootstrap",
+        "ConfigMap consul-health",
         "ConsulCluster consul",
         "Job consul-health",
         "Job consul-preflight",
@@ -168,7 +170,7 @@ def test_a_new_service_token_restarts_no_agent() -> None:
 
 def test_keys_are_protected_while_they_are_in_use_before_and_after_an_update() -> None:
     def protected(confirmed: dict[str, list[int]], **keys: tuple[int, ...]) -> set[str]:
-        state = stash("consul", declare(production()).of_kind("Stash")["consul"]["input"])
+        state = stash("consul", declare(production()).of_kind("Stash")["consul"]["input"] | confirmed)
         state |= stash("consul-healthy", {"caKeys": [1], "gossipKeys": [1], **confirmed})
         kinds = ("PrivateKey ", "RandomPassword ")
         return {name.split()[1] for name in declare(production(**keys), state).protected if name.startswith(kinds)}

@@ -226,8 +226,10 @@ def test_an_issuer_is_tried_before_agents_trust_its_ca(
 
 @pytest.mark.parametrize(("ca_keys", "issued"), [((1, 2), False), ((2, 1), True), ((2,), True)])
 def test_a_rotation_switches_to_cert_manager_in_the_second_step(ca_keys: tuple[int, ...], issued: bool) -> None:
-    state = stash("consul", declare(production()).inputs["Stash consul"]["input"]) | stash("consul-healthy", True)
     settings = production(ca_keys=ca_keys, ca_certificates={"2": OWN.chain}, ca_issuers={"2": "consul-ca"})
+    step_before = {"caKeys": {(1, 2): [1], (2, 1): [1, 2], (2,): [2, 1]}[ca_keys], "caIssuers": settings.ca_issuers}
+    state = stash("consul", declare(production()).inputs["Stash consul"]["input"] | step_before)
+    state |= stash("consul-healthy", step_before)
     recorder = declare(settings, state)
     assert set(recorder.of_kind("Certificate")) == ({"consul", "consul-client"} if issued else set())
     mounted = tls_files(recorder.of_kind("StatefulSet")["consul"]["spec"])

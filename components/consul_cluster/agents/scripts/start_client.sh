@@ -18,6 +18,8 @@ stay_joined() {
         case $said in *"after Leave or Shutdown"*) ;; *) continue ;; esac
         sleep 15
         echo "This client is no longer a member of the cluster. Stopping its agent: $said"
+        # This is no crash.
+        rm -f "$FIRST_START"
         # The process group, which contains the agent.
         kill 0
     done
@@ -56,7 +58,7 @@ main() {
     forget_sidecars
     stay_joined &
     # shellcheck disable=SC2046 # A list of words.
-    copy_keyring && exec consul agent "$@" $(recursor_options)
+    copy_keyring && exec consul agent "$@" $(recursor_options) $(restart_options)
 }
 
 main "$@"

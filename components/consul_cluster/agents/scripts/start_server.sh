@@ -58,9 +58,10 @@ main() {
     wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
 docs/operations/recover.md, Replace a lost node." may_start
     copy_keyring || return
+    rm -f "$VOTING_SINCE"
     start_stand_in
     # shellcheck disable=SC2046 # A list of words.
-    CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" $(recursor_options) &
+    CONSUL_HTTP_ADDR=$CONSUL_STAND_IN_ADDR consul agent "$@" $(recursor_options) $(restart_options) &
     agent=$!
     # A forced deletion runs no preStop hook, and leaves 2 s. A follower would forward the transfer to the leader.
     trap '! as_manager leads 1 || as_manager transfer_leadership; stop_agent "$agent" & stopping=yes' TERM INT

@@ -2,7 +2,11 @@
 # Otherwise a rolling update could stop the next server while the leader still calls this server's old pod. Or this server
 # could become the leader with an old catalog, and answer no write, or send Envoys old endpoints.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
-#   VOTER_FILE  is created on success, for start_server.sh
+# With a new pod template, it must also vote for some time, so that a crash soon after its start stops the rolling update.
+#   VOTER_FILE, FORMED_FILE  the first is created when the server votes, for start_server.sh; the second exists if the cluster was healthy
+#   CONSUL_POD_REVISION  the hash of the pod's template
+#   $1  for how many seconds a server with a new pod template must vote
+#   $2  optional: the file with the number of servers, if only the first server of a rolling update must
 set -u
 . library.sh
 
@@ -27,10 +31,32 @@ votes() {
         'any(.Servers[]; .Node == env.POD_NAME and .ID == ($id | rtrimstr("\n")) and .Voter)'
 }
 
+# `is_watched [FILE]`: a rolling update begins with the highest ordinal. A single server has no other one to protect.
+is_watched() {
+    [ -e "$FORMED_FILE" ] || return
+    [ -z "${1-}" ] || holds "$(cat "$1")" --argjson ordinal "${POD_NAME##*-}" '$ordinal > 0 and $ordinal + 1 == .bootstrap_expect'
+}
+
+# `has_voted_for SECONDS`: start_server.sh removes the file, so a crash starts the time again.
+has_voted_for() {
+    [ -s "$VOTING_SINCE" ] || now >"$VOTING_SINCE"
+    [ $(($(now) - $(cat "$VOTING_SINCE"))) -ge "$1" ]
+}
+
+# `is_proven SECONDS [FILE]`: the volume keeps the last template that was, so that a server comes back from other restarts at once.
+is_proven() {
+    local proven="${VOTER_FILE%/*}/proven-template"
+    [ "$(cat "$proven" 2>/dev/null)" != "$CONSUL_POD_REVISION" ] || return 0
+    ! is_watched "${2-}" || has_voted_for "$1" || return
+    # The disk may be full.
+    echo "$CONSUL_POD_REVISION" >"$proven" || true
+}
+
 main() {
     local configuration
     export CONSUL_HTTP_TOKEN_FILE="${MANAGEMENT_TOKEN_FILE-}"
-    configuration=$(call operator/raft/configuration) && gets_log "$configuration" && votes "$configuration" && touch "$VOTER_FILE"
+    configuration=$(call operator/raft/configuration) && gets_log "$configuration" && votes "$configuration" && touch "$VOTER_FILE" &&
+        is_proven "$@"
 }
 
-main
+main "$@"

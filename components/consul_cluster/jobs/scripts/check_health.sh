@@ -5,6 +5,7 @@
 #   CERTIFICATE_UNIT, or SERVER_VALIDITY and CLIENT_VALIDITY  how to recognize the current certificates
 #   GENERATION_META, TOKEN_GENERATION  the key and the value in the metadata of an agent that has the current tokens
 #   KEYRING, GOSSIP_FINGERPRINTS  the declared gossip keys, the primary key first
+#   CHANGE_STARTED, ROLLOUT_SECONDS  when this change began, and for how long the update may have waited for the agents
 #   TIMEOUT, RELOAD_TIMEOUT  how long to wait for the cluster while no certificate has expired, and for each of the others
 set -u
 . library.sh
@@ -13,13 +14,16 @@ set -u
 UDP_PATIENCE=10
 UDP_PAUSE=30
 
+# The exit code with which a command ends `wait_until_silent`. Neither jq nor curl has it.
+REFUSED=200
+
 # Print a JSON list of the agents that are declared or members. Their `kind` is declared, outside, removed (from the StatefulSet),
 # daemon (a DaemonSet has any number) or foreign. Pulumi deletes the clients of the previous clientKind only after this check.
 agents() {
     ask agent/members --arg prefix "${CLIENT_SERVICE%%.*}-" '
         [({type: "server", name: (env.SERVERS | split(" ")[])}, {type: "client", name: "\($prefix)\(range(env.CLIENTS | tonumber))"}
             | .kind = "declared"),
-         {type: "client", name: (env.OUTSIDE_AGENTS | split(" ")[]), kind: "outside"},
+         {type: "client", name: (env.OUTSIDE_AGENTS // "" | split(" ")[]), kind: "outside"},
          (.[] | {type: (if .Tags.role == "consul" then "server" else "client" end), name: .Name, alive: (.Status == 1),
             failed: (.Status == 4), address: (.Addr | if contains(":") then "[\(.)]" else . end)})]
         | group_by(.type, .name)
@@ -88,13 +92,37 @@ old_certificate() {
     done
 }
 
-# Print the agent unless it has loaded the current tokens. `DebugConfig.NodeMeta` would have the value with which it started.
-old_tokens() {
+# `in_meta HOST ADDRESS FILTER`: run jq on the metadata of an agent's node, with its $name. `DebugConfig.NodeMeta` would have the values
+# with which it started.
+in_meta() {
     local said
-    said=$(request "https://$2:$HTTPS_PORT/v1/agent/self" --connect-to "::$3:" --max-time 3 2>&1) ||
-        { echo "${2%%.*}: $(one_line "$said")"; return; }
-    pick "$said" --arg name "${2%%.*}" '.Meta[env.GENERATION_META] | select(. != env.TOKEN_GENERATION)
+    said=$(request "https://$1:$HTTPS_PORT/v1/agent/self" --connect-to "::$2:" --max-time 3 2>&1) ||
+        { echo "${1%%.*}: $(one_line "$said")"; return; }
+    pick "$said" --arg name "${1%%.*}" ".Meta | $3"
+}
+
+# Print the agent unless it has loaded the current tokens.
+old_tokens() {
+    in_meta "$2" "$3" '.[env.GENERATION_META] | select(. != env.TOKEN_GENERATION)
         | "\($name) uses tokens of the generation \(. // "unknown")"'
+}
+
+# Print the agent if this change has started its pod, and the container has restarted: restart_options in library.sh. An older crash
+# is that of an earlier attempt at this change.
+crash() {
+    in_meta "$2" "$3" '.restarted // empty | split(",") | map(tonumber)
+        | select(.[0] >= (env.CHANGE_STARTED | fromdate) and now - .[1] < (env.ROLLOUT_SECONDS | tonumber))
+        | "\($name) has crashed, and started again \(now - .[1] | floor) s ago"'
+}
+
+# Print the agents that do not answer. If one has crashed, say what to do, and return $REFUSED.
+refuse_crashes() {
+    local found
+    found=$(each_agent crash)
+    case $found in *" has crashed, "*) ;; *) echo "$found"; return ;; esac
+    printf '%s\n' "$found" "kubectl logs --previous POD shows why. Take the change back, and run pulumi up." \
+        "If the crash had another cause, delete the pod first, or wait for $((ROLLOUT_SECONDS / 60)) minutes."
+    return "$REFUSED"
 }
 
 # Unless the members have exactly the declared gossip keys, print what is missing, and take the next step. Every member can read the
@@ -122,10 +150,11 @@ rotate_keys() {
 
 # `wait_until_silent SECONDS MESSAGE COMMAND…`: wait until the command prints nothing; or fail with the end of its output.
 wait_until_silent() {
-    local seconds="$1" message="$2" started deadline udp_due found
+    local seconds="$1" message="$2" started deadline udp_due found status
     shift 2
     started=$(now) deadline=$((started + seconds)) udp_due=$((started + UDP_PATIENCE))
-    while found=$("$@" 2>&1); [ "$found" ]; do
+    while found=$("$@" 2>&1); status=$?; [ "$found" ]; do
+        [ "$status" != "$REFUSED" ] || fail "$found"
         # This update has renewed the certificates. After the agents have reloaded them, they get the whole time to recover.
         [ "$1" != problems ] || ! expired "$found" || [ "$(now)" -ge $((started + RELOAD_TIMEOUT)) ] || deadline=$(($(now) + seconds))
         [ "$(now)" -lt "$deadline" ] || fail "$message after $(($(now) - started)) s:" "$(echo "$found" | tail -n 20)"
@@ -144,6 +173,7 @@ main() {
     [ -z "${CONSUL_HTTP_TOKEN_FILE-}" ] ||
         wait_until_silent "$RELOAD_TIMEOUT" "Not every agent uses its current token" each_agent old_tokens
     wait_until_silent "$RELOAD_TIMEOUT" "The members do not have the gossip keys of the setting gossipKeys" rotate_keys
+    wait_until_silent "$TIMEOUT" "Not every agent answers" refuse_crashes
     echo "The cluster is healthy"
 }
 

@@ -6,6 +6,8 @@
 #   MANAGEMENT_DIR  the tokens, if ACLs are enabled
 #   KEYRING, GOSSIP_FINGERPRINTS  the keys that pods get today, and the declared ones, the primary key first
 #   OLDEST_SOURCE  the oldest Consul that can be upgraded to this image in one step
+#   SERVER_MEMORY, CLIENT_MEMORY, NEED_METRICS  the declared limits in bytes, if any, and the metrics whose sum an agent needs
+#   CLIENT_SERVICE  the Service that lists the clients
 #   ALLOW_DEGRADED, STARTS_OVER  true or false
 #   TIMEOUT, RELOAD_TIMEOUT, ELECTION_SECONDS  how long to wait for the servers, for renewed certificates, and for a leader
 set -u
@@ -155,6 +157,35 @@ check_version() {
           else empty end') && [ -z "$said" ] || fail "$said"
 }
 
+# `short_of_memory NAME SETTING LIMIT URL [OPTION…]`: print the agent if it needs more than the limit.
+short_of_memory() {
+    local name="$1" setting="$2" limit="$3" url="$4"
+    shift 4
+    request "$url/v1/agent/metrics?format=prometheus" --max-time 3 "$@" 2>/dev/null | grep -E "^($NEED_METRICS) " | cut -d ' ' -f 2 |
+        jq --slurp --raw-output --arg name "$name" --arg setting "$setting" --argjson limit "$limit" 'add // 0 | select(. > $limit)
+            | "\($name) needs \(. / 1048576 | ceil)Mi, and limits.memory in \($setting) is \($limit / 1048576 | floor)Mi"'
+}
+
+# Print each agent that answers, and needs more memory than it would get. Many clients are asked for at most $TIMEOUT s.
+agents_short_of_memory() {
+    local name address deadline=$(($(now) + TIMEOUT))
+    for name in ${SERVER_MEMORY:+$SERVERS}; do short_of_memory "$name" serverResources "$SERVER_MEMORY" "$(url_of "$name")"; done
+    [ -z "${CLIENT_MEMORY-}" ] || ask agent/members --arg prefix "${CLIENT_SERVICE%%.*}-" \
+        '.[] | select(.Status == 1 and (.Name | startswith($prefix))) | "\(.Name) \(.Addr)"' |
+        while read -r name address && [ "$(now)" -lt "$deadline" ]; do
+            short_of_memory "$name" clientResources "$CLIENT_MEMORY" "https://$name.$CLIENT_SERVICE:$HTTPS_PORT" \
+                --connect-to "::$(bracketed "$address"):"
+        done
+}
+
+check_memory() {
+    local found
+    found=$(agents_short_of_memory | head -n 7 | grep .) || return 0
+    [ "$ALLOW_DEGRADED" = true ] || fail "A memory limit is below what the agents need. No agent was changed." "$found" \
+        "Raise the limit to at least a third more than the need: docs/capacity.md."
+    printf '%s\n' "allowDegraded is true, so the update goes on although a memory limit is below what the agents need:" "$found"
+}
+
 elected() { retry "$ELECTION_SECONDS" "There is no leader" raft_servers; }
 configure() { timeout 15 consul operator autopilot set-config "$1" || fail "Autopilot's configuration could not be changed"; }
 
@@ -226,6 +257,7 @@ keep_servers() {
 go_on() {
     local found
     use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
+    check_memory
     # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
     { [ "$2" = repair ] && file_has_declared_keys; } || check_keys
     if found=$(elected); then

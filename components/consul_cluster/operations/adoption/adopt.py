@@ -11,6 +11,7 @@ from typing import Any
 import typer
 
 from consul_cluster.changes import mark
+from consul_cluster.changes.stack_state import OUTPUTS_TYPE
 from consul_cluster.changes.update import ADOPTS
 from consul_cluster.consul.agent_config import RELOAD_MINUTES
 from consul_cluster.identity import COMPONENT_TYPE
@@ -98,7 +99,7 @@ def adopt(target: Target) -> str:
         resources += existing(declared, _objects(server, declared), [resource["urn"] for resource in resources])
     run_in_terminal(target.pulumi("refresh", "--yes", "--skip-preview", *_QUIET))
     # Now the stack's outputs also have what Kubernetes has assigned.
-    _create(target)
+    _create(target, f"{OUTPUTS_TYPE}::*")
     run_in_terminal(target.pulumi("preview"))
     if len(ca_keys) == 1:
         return f"The state is complete. Run pulumi up --stack {target.stack}"

@@ -1,12 +1,12 @@
 """Rotate the gossip key."""
 
-from consul_cluster.changes.record import fingerprint_name
+from consul_cluster.changes.record import GOSSIP_KEY
 from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation.steps import Rotation, Step, Target, rotate, steps
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.generations import GOSSIP_KEYS
+from consul_cluster.settings.generations import GOSSIP_KEYS, generation_name
 
 _KEY_COUNTS = with_library('set +e; retry 10 "Not every member has told its gossip keys" key_counts')
 
@@ -33,7 +33,7 @@ def _proof(target: Target, cluster: RecordedCluster, server: Server) -> str:
     Raises OperationError if a member differs.
     """
     (generation,) = cluster.generations(GOSSIP_KEYS)
-    wanted = cluster.record[fingerprint_name(GOSSIP_KEYS, generation)]
+    wanted = cluster.record[generation_name(GOSSIP_KEY, generation)]
     count = len(cluster.server_pods) + len(server.clients()) + len(cluster.record.get("outsideAgents", ()))
     found = [line.split() for line in server.run(_KEY_COUNTS).splitlines()]
     if found != [[wanted, *[str(count)] * 3]]:

@@ -11,7 +11,7 @@ from typing import Any
 
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.catalog.pod_layout import pods_service
-from consul_cluster.changes.record import ACCESSORS, fingerprint_name
+from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.jobs import SCRIPTS
@@ -29,7 +29,7 @@ from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.settings.gateway_settings import gateway_service
-from consul_cluster.settings.generations import GOSSIP_KEYS
+from consul_cluster.settings.generations import GOSSIP_KEYS, generation_name
 
 # For Kubernetes' API, and for a pod that is not ready: Kubernetes tries for 30 s to reach a node that is gone.
 _SHORT_TIMEOUT_SECONDS = 10
@@ -321,7 +321,7 @@ def _environment(cluster: RecordedCluster, pods: Collection[str]) -> dict[str, s
     naming = cluster.naming
     servers = naming.server_pods(int(cluster.settings["serverReplicas"]))
     fingerprints = [
-        cluster.record.get(fingerprint_name(GOSSIP_KEYS, generation), "")
+        cluster.record.get(generation_name(GOSSIP_KEY, generation), "")
         for generation in cluster.generations(GOSSIP_KEYS)
     ]
     return {

@@ -14,7 +14,7 @@ LEADER = {"Leader": True, "LastIndex": 7}
 
 
 def has_started(
-    folder: Path, *, committed: int = 7, pending: int = 1, voter: bool = True, refuses: str = "false"
+    folder: Path, *watch: str, committed: int = 7, pending: int = 1, voter: bool = True, refuses: str = "false"
 ) -> bool:
     """Run the probe. Consul refuses a call if the shell code `refuses` succeeds."""
     for name in ("node-id", "token"):
@@ -25,9 +25,11 @@ def has_started(
     }
     fake_curl(folder, {url: f"echo '{json.dumps(body)}'" for url, body in answers.items()}, f"! {refuses} || exit 22")
     files = {"MANAGEMENT_TOKEN_FILE": "token", "VOTER_FILE": "voter", "NODE_ID_FILE": "node-id"}
-    environment = {"POD_NAME": "consul-1"} | {key: str(folder / name) for key, name in files.items()}
-    code, _ = run_in_image(folder, shell(SCRIPTS / "vote.sh"), environment)
-    assert (folder / "voter").exists() is (code == 0)
+    files |= {"FORMED_FILE": "formed", "TMPDIR": "."}
+    environment = {key: str(folder / name) for key, name in files.items()}
+    environment |= {"POD_NAME": "consul-1", "CONSUL_POD_REVISION": "new"}
+    code, _ = run_in_image(folder, shell(SCRIPTS / "vote.sh", *watch), environment)
+    assert (folder / "voter").exists() is (code == 0 or bool(watch))
     return code == 0
 
 
@@ -37,6 +39,32 @@ def test_a_server_has_started_when_it_votes_and_has_applied_the_log(tmp_path: Pa
     assert not has_started(tmp_path, committed=6)
     assert not has_started(tmp_path, pending=2)
     assert has_started(tmp_path)
+
+
+def test_a_server_with_a_new_template_must_vote_for_some_time_once(tmp_path: Path) -> None:
+    (tmp_path / "formed").touch()
+    (tmp_path / "proven-template").write_text("old\n")
+    assert not has_started(tmp_path, "60")
+    since = tmp_path / "voting-since"
+    started = int(since.read_text())
+    for seconds, proven in ((30, False), (60, True)):
+        since.write_text(str(started - seconds))
+        assert has_started(tmp_path, "60") is proven
+    since.unlink()
+    assert has_started(tmp_path, "60")
+
+
+def test_a_new_cluster_is_not_watched(tmp_path: Path) -> None:
+    assert has_started(tmp_path, "60")
+    (tmp_path / "formed").touch()
+    assert has_started(tmp_path, "60")
+
+
+@pytest.mark.parametrize(("servers", "watched"), [(2, True), (3, False)])
+def test_development_watches_the_first_server_of_a_rolling_update(tmp_path: Path, servers: int, watched: bool) -> None:
+    (tmp_path / "formed").touch()
+    (tmp_path / "bootstrap.json").write_text(json.dumps({"bootstrap_expect": servers}))
+    assert has_started(tmp_path, "60", str(tmp_path / "bootstrap.json")) is not watched
 
 
 @pytest.mark.parametrize(("leader_has_acls", "started"), [("false", True), ('[ -z "$CONSUL_HTTP_TOKEN_FILE" ]', False)])

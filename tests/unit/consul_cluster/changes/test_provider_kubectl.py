@@ -46,7 +46,7 @@ def test_credentials_are_only_in_a_private_file_during_the_call(tmp_path, conten
 
 @pytest.mark.parametrize(
     ("config", "reason"),
-    [(None, "does not know"), ({"renderYamlToDirectory": "out"}, "only writes YAML"), ({}, "no context")],
+    [(None, "does not know"), ({}, "no context")],
 )
 def test_without_a_known_cluster_nobody_is_asked(tmp_path, monkeypatch, config, reason):
     write_program(tmp_path, "kubectl", '[ "$1" != config ] || { echo no context >&2; exit 1; }')

@@ -7,9 +7,11 @@ import pulumi
 import pytest
 
 from consul_cluster.changes.attempts import SERVER_SETTINGS
+from consul_cluster.changes.own_state import clusters_named
 from consul_cluster.changes.record import record
 from consul_cluster.changes.update import Update, read_update, update_of
 from consul_cluster.engine.stack import read_state
+from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import SNAPSHOTS, development, in_state, production, server_addresses, stash
@@ -270,17 +272,20 @@ def test_the_largest_number_of_servers_is_remembered() -> None:
     assert after(production(server_replicas=7), state).servers_so_far == 7
 
 
-def test_two_clusters_of_one_name_are_told_apart_by_their_namespaces() -> None:
-    mine, other = production(namespace="mine"), production(namespace="other")
+def test_two_clusters_of_one_name_are_told_apart_by_their_parents() -> None:
     theirs = {
         urn.replace("::consul-cluster::", "::consul-cluster::their:index:Parent$"): item
-        for urn, item in (recorded(other) | HEALTHY).items()
+        for urn, item in (recorded(production()) | HEALTHY).items()
     }
-    state = recorded(mine, attempt=2.0) | theirs
-    assert facts(after(mine, state)) == (False, 2, 3)
-    assert facts(after(other, state)) == (True, 1, 3)
-    # Rather refuse too much than nothing.
-    assert after(production(namespace="third"), state).healthy
+    clusters = dict(
+        clusters_named(
+            "consul", {urn: item["outputs"] for urn, item in (recorded(production(), attempt=2.0) | theirs).items()}
+        )
+    )
+    assert {type_: facts(update_of("consul", production(), own)) for type_, own in clusters.items()} == {
+        COMPONENT_TYPE: (False, 2, 3),
+        f"their:index:Parent${COMPONENT_TYPE}": (True, 1, 3),
+    }
 
 
 class Backend:

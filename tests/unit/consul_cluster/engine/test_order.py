@@ -64,7 +64,7 @@ def test_each_change_waits_for_the_check_before_it(acl_enabled: bool) -> None:
     dependencies = declare(development(acl_enabled=acl_enabled)).dependencies
     first = {name for name, needed in dependencies.items() if "Stash consul" not in needed and "Stack " not in name}
     keys = {"PrivateKey consul-ca", *(f"RandomPassword consul-{key}" for key in ("gossip", "acl", "snapshot"))}
-    assert first == {"ConsulCluster consul", "Stash consul"} | keys
-    assert "Job consul-preflight" in dependencies["StatefulSet consul"]
+    assert first == {"ConsulCluster consul", "ConsulClusterOutputs consul", "Stash consul"} | keys
+    assert {"Job consul-preflight", "ConfigMap consul-health"} <= dependencies["StatefulSet consul"]
     assert "Job consul-health" in dependencies["Stash consul-healthy"]
     assert "Stash consul-healthy" in dependencies["ConfigMap consul-formed"]

@@ -10,8 +10,8 @@ from tests.support.autopilot import fake_curl
 from tests.support.image import functions_of, run_in_image
 from tests.support.scripts import fake_clock, write_program
 
-# The gossip keys are those declared.
-SCRIPT = functions_of(SCRIPTS / "check_health.sh") + "rotate_keys() { :; }\nmain"
+# The gossip keys are those declared, and no agent has crashed.
+SCRIPT = functions_of(SCRIPTS / "check_health.sh") + "rotate_keys() { :; }\ncrash() { :; }\nmain"
 UNIT = "trusts CA 1 2 key 3"
 HEALTHY = (0, "The cluster is healthy\n")
 

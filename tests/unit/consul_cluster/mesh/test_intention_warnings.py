@@ -48,7 +48,7 @@ def warnings(**changes: Any) -> list[str]:
         update = Update(types=frozenset([MUTATING_POLICIES.resource_type]))
         return live_cluster.read_live_cluster(Naming("consul", "consul"), settings, update, pulumi.ResourceOptions())
 
-    return [*live_warnings(settings, asyncio.run(read()), preview=True)]
+    return [*live_warnings(settings, asyncio.run(read()))]
 
 
 def test_pods_and_the_templates_of_workloads_count() -> None:

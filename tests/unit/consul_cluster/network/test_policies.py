@@ -80,6 +80,7 @@ DEFAULT = {
     "agents -> servers 8300",
     "agents -> servers 8501",
     "preflight -> servers 8501",
+    "preflight -> clients 8501",
     "acl -> servers 8501",
     "health -> servers 8300,8501,8503",
     "health -> clients 8501,8503",

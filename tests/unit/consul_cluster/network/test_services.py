@@ -6,13 +6,14 @@ from typing import Any
 import pytest
 
 from consul_cluster.settings import SettingsError
-from tests.support.graph import PEERS, Recorder, declare, development, server_addresses
+from tests.support.graph import PEERS, Recorder, declare, development, server_addresses, stash
 
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")
 
 
 def test_a_service_that_is_created_again_gets_the_address_that_its_server_advertises() -> None:
-    state = server_addresses("consul", **{"consul-1": "10.96.0.7"})
+    state = stash("consul", declare(development()).inputs["Stash consul"]["input"])
+    state |= server_addresses("consul", **{"consul-1": "10.96.0.7"})
     services = declare(development(), state).of_kind("Service")
     assert services["consul-1"]["spec"]["clusterIP"] == "10.96.0.7"
     assert "clusterIP" not in services["consul-0"]["spec"]

@@ -1,0 +1,71 @@
+"""Learn that a child of a component has failed: docs/adr/0053-every-way-to-run.md."""
+
+import asyncio
+from collections.abc import Iterator
+from typing import Any
+
+import pulumi
+
+from consul_cluster.engine.hooks import hooked, unique_hook_name
+
+# The SDK sends the stack's outputs in some milliseconds, and does not say when it has.
+_SENDING_SECONDS = 2
+
+
+class Failure:
+    """The failure of a resource, announced while the engine still accepts the stack's outputs."""
+
+    def __init__(self, name: str) -> None:
+        """Prepare the hook; `name` is the component's name."""
+        self.happened = asyncio.Event()
+        self._hook = pulumi.ErrorHook(unique_hook_name(f"{name}-failure"), self._announce)
+
+    def watched(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+        """Return the options of a resource whose failure to become ready is announced."""
+        return hooked(opts, pulumi.ResourceHookBinding(on_error=[self._hook]))
+
+    async def _announce(self, _args: pulumi.ErrorHookArgs) -> bool:
+        self.happened.set()
+        await asyncio.sleep(_SENDING_SECONDS)
+        # Do not try again.
+        return False
+
+
+def fail_with_children(component: pulumi.Resource, message: str) -> None:
+    """End the program with a RunError if a child has failed. The program's other resources finish first.
+
+    With `--continue-on-error`, the program would end normally. The engine would then delete every resource that the
+    program no longer declares, although the running pods may still need it.
+    """
+
+    async def check() -> None:
+        if any(await asyncio.gather(*map(has_failed, _custom_resources(component)))):
+            raise pulumi.RunError(message)
+
+    # The SDK waits for an output that nothing uses only after all resources.
+    pulumi.Output.from_input(check())
+
+
+async def has_failed(resource: pulumi.Resource) -> bool:
+    """Return whether the engine has failed to update a resource, or has skipped it because another one has failed.
+
+    Then all its properties are unknown. One that `--target` leaves out has its last outputs, or else its inputs.
+    """
+    if pulumi.runtime.is_dry_run():
+        return False
+    properties: list[pulumi.Output[Any]] = [
+        value for key, value in vars(resource).items() if isinstance(value, pulumi.Output) and key not in ("urn", "id")
+    ]
+    try:
+        return not any([await each.is_known() for each in properties])
+    except pulumi.RunError:
+        raise
+    except Exception:
+        return True
+
+
+def _custom_resources(parent: pulumi.Resource) -> Iterator[pulumi.Resource]:
+    for child in parent._childResources:  # pyright: ignore[reportPrivateUsage]
+        if isinstance(child, pulumi.CustomResource):
+            yield child
+        yield from _custom_resources(child)

@@ -1,0 +1,1 @@
+"""Each way to run Pulumi against each kind of failure: docs/pipelines.md."""

@@ -1,0 +1,135 @@
+"""A failed rollout, and agents that crash."""
+
+import time
+
+import pytest
+
+from tests.support.consul import Consul, wait_for
+from tests.support.settings import E2E_PRODUCTION
+from tests.support.stack import Stack
+from tests.support.ways import (
+    PROGRAM,
+    WAYS,
+    check_outputs,
+    crashing,
+    failed_update,
+    hurried,
+    nothing_lost,
+    save_plan,
+)
+from tests.support.writes import writes
+
+
+def replaced(consul, before):
+    return {agent for agent, uid in consul.uids().items() if uid != before.get(agent)}
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, consul, changed, way):
+    agents, outputs = consul.uids(), stack.outputs()
+    with writes(stack, consul):
+        bad = changed | {"serverConfig": crashing(2)}
+        with stack.configured(bad), hurried(stack, 45), nothing_lost(stack, consul):
+            assert "timed out waiting to be Ready" in failed_update(stack, way)
+        assert replaced(consul, agents) == {"consul-2"}
+        assert consul.restarts()["consul-2"]
+        stack.up()
+    assert [name for name, value in stack.outputs().items() if value != outputs[name]] == ["configMapName"]
+
+
+def test_the_clients_get_no_less_memory_than_they_need(stack, consul):
+    with stack.configured(stack.settings | {"clientResources": {"limits": {"memory": "8Mi"}}}):
+        assert "limits.memory in clientResources is 8Mi" in stack.refused()
+    stack.up()
+
+
+def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul):
+    # The ACL Job runs beside the clients, which never start.
+    bad = stack.settings | {"serviceTokens": ["shop"], "clientConfig": {"ports": {"serf_lan": 8500}}}
+    with stack.configured(bad), hurried(stack, 75), nothing_lost(stack, consul):
+        failed_update(stack, "--skip-preview")
+    assert [*stack.outputs()["serviceTokens"]] == ["shop"]
+    stack.up()
+    check_outputs(stack, consul)
+
+
+def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
+    with stack.configured(stack.settings | {"clientConfig": crashing(1, once=True)}), nothing_lost(stack, consul):
+        assert "consul-client-0 has crashed" in failed_update(stack, "--continue-on-error")
+    stack.up()
+    # A crash between two updates is not theirs.
+    consul.run("consul-client-0", "sh", "-c", "kill 1")
+    wait_for("the restart", lambda: consul.restarts()["consul-client-0"])
+    for clients in (2, 1):
+        stack.configure(stack.settings | {"clientReplicas": clients})
+        stack.up()
+
+
+@pytest.mark.parametrize(
+    ("flag", "reason"),
+    [
+        ("--target=**ConfigMap::consul", "the StatefulSet consul is left out"),
+        ("--exclude=**Job::consul-preflight", "the last pre-flight check belongs to an earlier update"),
+    ],
+)
+def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason):
+    agents = consul.uids()
+    with stack.configured(stack.settings | {"logLevel": "debug"}), nothing_lost(stack, consul):
+        result = stack.pulumi("up", "--yes", "--skip-preview", flag, check=False)
+    assert (result.returncode != 0, reason in " ".join(result.stdout.split())) == (True, True), result.stdout
+    assert consul.uids() == agents
+    stack.up()
+
+
+def test_a_cluster_gets_a_parent_only_with_an_alias(stack, consul):
+    program = stack.project / "__main__.py"
+    agents, start = consul.uids(), PROGRAM.partition("runpy.run_path")[0]
+
+    def move(parent, alias):
+        program.write_text(f"""{start}
+from components import ConsulCluster, Settings
+from consul_cluster.engine.stack import stack_config
+PLATFORM, ROOT = pulumi.ComponentResource("acme:index:Platform", "platform"), pulumi.ROOT_STACK_RESOURCE
+opts = pulumi.ResourceOptions(parent={parent}, aliases=[{alias}])
+for name, value in ConsulCluster("consul", Settings.of_stack(*stack_config()), opts).outputs().items():
+    pulumi.export(name, value)
+""")
+
+    try:
+        with nothing_lost(stack, consul):
+            move("PLATFORM", "")
+            assert "no alias" in failed_update(stack, "--continue-on-error")
+        move("PLATFORM", "pulumi.Alias(parent=ROOT)")
+        stack.up()
+        move("None", "pulumi.Alias(parent=PLATFORM)")
+        stack.up()
+    finally:
+        program.write_text(PROGRAM)
+    assert consul.uids() == agents
+
+
+def test_a_saved_plan_of_a_rolling_update_can_be_applied(stack, consul):
+    agents = consul.uids()
+    stack.configure(stack.settings | {"logLevel": "error"})
+    stack.up(*save_plan(stack))
+    assert replaced(consul, agents) == agents.keys()
+
+
+def test_production_watches_each_server_for_a_minute(cluster, tmp_path):
+    stack = Stack(tmp_path, "production", cluster.kubeconfig)
+    stack.configure(E2E_PRODUCTION | {"clientReplicas": 1})
+    with stack.updated(E2E_PRODUCTION["namespace"]):
+        consul = Consul(cluster.kubeconfig, E2E_PRODUCTION["namespace"], stack.outputs()["managementToken"])
+        agents = consul.uids()
+        with writes(stack, consul), consul.watched("server", 3) as missing:
+            with stack.configured(stack.settings | {"serverConfig": crashing(45)}), stack.updating():
+                wait_for("the warning", lambda: "Crash: the agent has ended" in stack.update_log.read_text(), 180)
+                wait_for("two crashes", lambda: consul.restarts().get("consul-2", 0) > 1, 120)
+            assert replaced(consul, agents) == {"consul-2"}
+            stack.up()
+        assert max(missing) == 1
+        # A server whose template stays is not watched.
+        consul.kubectl("delete", "pod", "consul-1")
+        deleted = time.monotonic()
+        consul.wait_healthy(clients=1)
+        assert time.monotonic() - deleted < 45
