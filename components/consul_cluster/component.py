@@ -54,7 +54,8 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         given = given_cas(settings.ca_certificates, settings.ca_keys)
         check_changes(settings, update, given)
         doubts = check_live_cluster(settings, update, live, depends=depends)
-        super().__init__(COMPONENT_TYPE, name, component_inputs(declared), hiding(settings, opts))
+        with without_source_positions():
+            super().__init__(COMPONENT_TYPE, name, component_inputs(declared), hiding(settings, opts))
         for warning in (
             *doubts,
             *warnings(naming, settings, update, given, now),

@@ -16,7 +16,7 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.changes.running_outputs import RunningOutputs
+from consul_cluster.changes.running_outputs import DECLARED, Candidate, RunningOutputs
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
 from consul_cluster.consul.agent_config import HTTPS_PORT, render
@@ -248,16 +248,15 @@ def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOu
     # Mocks run nothing, and `consul-cluster adopt` has found the cluster running.
     if is_mocked() or parts.cluster.update.adopts:
         return {**declared}
-    return {
-        each.name: running.value(
-            to_camel(each.name),
-            declared[each.name],
-            getattr(parts.evidence, each.metadata["names"]) if each.metadata["names"] else True,
-            # The last value may contain the last value of a secret setting.
-            secret=each.metadata["secret"] or bool(parts.cluster.settings.secrets),
-        )
-        for each in fields(Outputs)
-    }
+    values: dict[str, Any] = {}
+    for each, spec in zip(fields(Outputs), output_specs(), strict=True):
+        runs = getattr(parts.evidence, each.metadata["names"]) if each.metadata["names"] else True
+        absent = None if spec.nullable else _EMPTY.get(spec.type, DECLARED)
+        # The last value may contain the last value of a secret setting.
+        secret = spec.secret or bool(parts.cluster.settings.secrets)
+        candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, absent, secret)
+        values[each.name] = running.value(candidate)
+    return values
 
 
 OUTPUT_ATTRIBUTES = [each.name for each in fields(Outputs) if get_origin(each.type) is pulumi.Output]
@@ -276,6 +275,7 @@ class OutputSpec(NamedTuple):
 
 
 _TYPES: dict[object, str] = {str: "string", list[str]: "list of strings", dict[str, str]: "map of strings"}
+_EMPTY: dict[str, object] = {_TYPES[list[str]]: [], _TYPES[dict[str, str]]: {}}
 
 
 def output_specs() -> list[OutputSpec]:

@@ -64,5 +64,5 @@ def test_a_forgotten_alias_is_named_with_the_old_urn(stack):
 
 
 def test_a_provider_that_renders_files_is_refused(stack, tmp_path):
-    program = f"cluster('East', provider=Provider('files', render_yaml_to_directory='{tmp_path}'))"
+    program = f"cluster('East', provider=Provider('files', kubeconfig='', render_yaml_to_directory='{tmp_path}'))"
     assert "cannot use a Kubernetes provider with renderYamlToDirectory" in preview(stack, program, True)

@@ -16,3 +16,6 @@ def test_the_outputs_match_the_contract(stack: Stack, settings: dict[str, Any]) 
     (outputs,) = [each["outputs"] for each in stack.deployment() if each["type"] == "pulumi:pulumi:Stack"]
     found = broken_promises(outputs)
     assert found == [], ADVICE
+    # No agent runs, and no token exists.
+    nothing = {"serverHosts": [], "clientHosts": [], "managementToken": None, "serviceTokens": {}}
+    assert {name: stack.outputs()[name] for name in nothing} == nothing

@@ -2,13 +2,29 @@
 
 import asyncio
 from collections.abc import Callable, Mapping
-from typing import Any, cast
+from typing import Any, NamedTuple, cast
 
 import pulumi
 
 from consul_cluster.changes.stack_state import OUTPUTS_TYPE
 from consul_cluster.engine.failures import Failure
-from consul_cluster.engine.output_values import unknown_output, value_of
+from consul_cluster.engine.output_values import value_of
+
+DECLARED = object()
+"""Stands for the declared value of an output."""
+
+
+class Candidate(NamedTuple):
+    """The declared value of an output, and whether it runs.
+
+    `absent` is the value while nothing has run. `secret` is whether the last value is a secret.
+    """
+
+    name: str
+    declared: pulumi.Output[Any]
+    runs: pulumi.Input[bool]
+    absent: Any
+    secret: bool
 
 
 class RunningOutputs:
@@ -18,39 +34,41 @@ class RunningOutputs:
         """Store the `last` outputs by name. `failure` is that of a resource that may have removed agents or tokens."""
         self._component, self._last, self._failure = component, last, failure
 
-    def value(self, name: str, declared: Any, runs: pulumi.Input[bool], *, secret: bool) -> pulumi.Output[Any]:
-        """Return the declared value when it `runs`. Otherwise return the last value, if there is one.
-
-        `secret` is whether a last value that differs from the declared one is a secret.
-        """
-        chosen: Any = self._choose(name, pulumi.Output.from_input(declared), runs, secret=secret)
+    def value(self, output: Candidate) -> pulumi.Output[Any]:
+        """Return the declared value when it runs; otherwise the last value."""
+        chosen: Any = self._choose(output)
         return pulumi.Output.from_input(chosen).apply(lambda value: value())
 
-    async def _choose(
-        self, name: str, declared: pulumi.Output[Any], runs: pulumi.Input[bool], *, secret: bool
-    ) -> Callable[[], pulumi.Input[Any]]:
+    async def _choose(self, output: Candidate) -> Callable[[], pulumi.Input[Any]]:
         """Return a function that returns the value: an output would lose its dependencies and its secrecy here."""
-        wanted = asyncio.ensure_future(value_of(declared))
-        evidence = asyncio.ensure_future(value_of(pulumi.Output.all(runs, declared)))
+        declared = asyncio.ensure_future(value_of(output.declared))
+        evidence = asyncio.ensure_future(value_of(pulumi.Output.all(output.runs, output.declared)))
         failed = asyncio.ensure_future(self._failure.happened.wait())
         await asyncio.wait([evidence, failed], return_when=asyncio.FIRST_COMPLETED)
         failed.cancel()
         known = evidence.result() if evidence.done() else None
         # A preview knows little of the resources that the update changes.
         if known[0] if known else pulumi.runtime.is_dry_run():
-            return lambda: declared
-        if name not in self._last:
-            return lambda: unknown_output(self._component)
-        last, new = self._last[name], wanted.result() if wanted.done() else None
-        if last == new:
-            return lambda: declared
-        kept = without_removed(last, new) if self._failure.happened.is_set() else last
-        return lambda: pulumi.Output.secret(kept) if secret else kept
+            return lambda: output.declared
+        return lambda: self._instead(output, declared.result() if declared.done() else None)
+
+    def _instead(self, output: Candidate, declared: Any) -> pulumi.Input[Any]:
+        """Return the value of an output whose declared value does not run; that is None if it is unknown."""
+        last = self._last.get(output.name, output.absent)
+        if last is DECLARED:
+            last = declared
+        if self._failure.happened.is_set():
+            last = without_removed(last, declared)
+        value = pulumi.Output.secret(last) if output.secret else last
+        if declared is not None and last == declared:
+            value = output.declared
+        # Without a last value, a resource that uses the output must be skipped with the cluster's resources.
+        return value if output.name in self._last else self._component.urn.apply(lambda _: value)
 
 
 def without_removed(last: Any, declared: Any) -> Any:
     """Return an output's last value, without the entries of a list or a map that are no longer declared. Pure."""
-    if declared is None or isinstance(last, str):
+    if declared is None or last is None or isinstance(last, str):
         return last
     if isinstance(last, Mapping):
         return {key: value for key, value in cast("Mapping[str, str]", last).items() if key in declared}

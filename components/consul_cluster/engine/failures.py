@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 import pulumi
+from pulumi.runtime.stack import wait_for_rpcs
 
 from consul_cluster.engine.hooks import hooked, unique_hook_name
 
@@ -40,9 +41,10 @@ def fail_with_children(component: pulumi.Resource, message: str) -> None:
 
     async def check() -> None:
         if any(await asyncio.gather(*map(has_failed, _custom_resources(component)))):
+            await wait_for_rpcs(await_all_outstanding_tasks=False)
             raise pulumi.RunError(message)
 
-    # The SDK waits for an output that nothing uses only after all resources.
+    # The SDK waits for every output, and ends the program with its error.
     pulumi.Output.from_input(check())
 
 

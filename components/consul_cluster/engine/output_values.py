@@ -1,6 +1,5 @@
 """Read outputs outside of `apply`, as hooks must, and handle the values that a preview does not know."""
 
-import asyncio
 from collections.abc import Awaitable, Mapping
 from typing import Any, TypeVar
 
@@ -16,11 +15,6 @@ UNKNOWN: Any = pulumi.UNKNOWN
 async def value_of(output: pulumi.Output[T]) -> T | None:
     """Wait for an output. Return None if a preview does not know all of it."""
     return await output.future()
-
-
-def unknown_output(*resources: pulumi.Resource) -> pulumi.Output[Any]:
-    """Return an output without a value. A resource that uses it depends on `resources`, and is skipped if they fail."""
-    return pulumi.Output({*resources}, asyncio.sleep(0), asyncio.sleep(0, result=False))
 
 
 def result_of(awaitable: Awaitable[T]) -> T:

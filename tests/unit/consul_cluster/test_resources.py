@@ -17,7 +17,8 @@ ENVIRONMENTS = {
     "production": production(**SNAPSHOTS),
 }
 KINDS = [
-    *("ConfigMap", "ConsulCluster", "CronJob", "Ingress", "Job", "Namespace", "NetworkPolicy", "PersistentVolume"),
+    *("ConsulCluster", "ConsulClusterOutputs"),
+    *("ConfigMap", "CronJob", "Ingress", "Job", "Namespace", "NetworkPolicy", "PersistentVolume"),
     *(
         "PersistentVolumeClaim",
         "PodDisruptionBudget",
