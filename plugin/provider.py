@@ -25,12 +25,13 @@ class ConsulProvider(Provider):
         """Create a cluster from the arguments, and return its URN and outputs.
 
         Raises InputPropertiesError for another type, an invalid name or invalid settings, before any resource is
-        registered.
+        registered; and after a resource has failed, so that the program ends without deletions.
         """
         if resource_type != TYPE:
             raise _error(f"{resource_type} is not a resource type of this package; allowed: {TYPE}")
         try:
             cluster = ConsulCluster(name, settings_from(inputs), options)
+            cluster.wait()
         except pulumi.RunError as error:
             raise _error(str(error)) from None
         return ConstructResult(cluster.urn, cluster.outputs())

@@ -13,8 +13,10 @@ from consul_cluster.changes.update import read_update
 from consul_cluster.checks import check_changes, check_declaration, check_live_cluster, check_provider
 from consul_cluster.engine.failures import Failure, fail_with_children
 from consul_cluster.engine.order import Steps
+from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.stack import is_connected, read_state, require_engine
+from consul_cluster.evidence import require_servers
 from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.kubernetes.namespace import refuse_takeover
 from consul_cluster.kubernetes.platform_checks import platform_warnings, unanswered
@@ -79,7 +81,11 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
             agents = phases.run_agents(base, checked, prepared, steps)
             healthy = phases.check_health(base, prepared, agents, steps)
             parts = phases.open_up(base, agents, healthy, steps)
-        fail_with_children(self, f"The update of the cluster {name} has failed, so Pulumi deletes nothing")
+        self._checks = [
+            fail_with_children(self, f"The update of the cluster {name} has failed, so Pulumi deletes nothing")
+        ]
+        if not update.adopts:
+            self._checks.append(require_servers(agents.evidence, name))
 
         # The servers and tokens of an earlier attempt do not last.
         running = RunningOutputs(self, {} if update.starts_over else last_outputs(state, name), failure)
@@ -89,6 +95,13 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         Outputs.__init__(self, **values | {key: self._running[key] for key in OUTPUT_ATTRIBUTES})
         keep_outputs(name, self.outputs(), pulumi.ResourceOptions(parent=self))
         self.register_outputs(self.outputs())
+
+    def wait(self) -> None:
+        """Wait for all resources of the cluster. Raises RunError if Pulumi must not go on to its deletions.
+
+        A Python program need not call this: Pulumi's SDK waits for it, but not for a plugin.
+        """
+        result_of(value_of(pulumi.Output.all(*self._checks)))
 
     def outputs(self) -> dict[str, pulumi.Input[object]]:
         """Return the outputs by their names in the stack, in camelCase. They describe what runs."""

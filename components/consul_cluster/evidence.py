@@ -1,6 +1,6 @@
 """Whether Kubernetes has what the settings declare. A resource that `--target` leaves out has its last outputs."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
@@ -9,48 +9,60 @@ from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ConfigMap
 from pulumi_kubernetes.networking.v1 import Ingress
 
+from consul_cluster.agents.stateful_sets import AgentSpecs, revision
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.settings import Settings
+from consul_cluster.identity import REVISION_ANNOTATION
 
 
 @dataclass(frozen=True)
 class Evidence:
     """Whether each of these runs as declared. It is unknown if the resource has failed, or was not created."""
 
-    image: pulumi.Input[bool]
-    servers: pulumi.Input[bool]
-    clients: pulumi.Input[bool]
-    tokens: pulumi.Input[bool]
-    ingress: pulumi.Input[bool]
+    servers_spec: pulumi.Output[bool]
+    """Whether the servers' StatefulSet has the declared spec, even if a server is not ready."""
+    servers: pulumi.Output[bool]
+    clients: pulumi.Output[bool]
     config: pulumi.Output[bool]
+    """Whether the servers mount the agents' current ConfigMap."""
+    tokens: pulumi.Output[bool]
 
 
 def gather_evidence(
-    settings: Settings,
+    specs: AgentSpecs,
     servers: StatefulSet,
     clients: StatefulSet | DaemonSet,
     config: ConfigMap,
     acl: Acl | None,
     acl_jobs: Sequence[Job],
-    ingresses: Sequence[Ingress],
 ) -> Evidence:
     """Return what the outputs of the resources say."""
-    image = servers.spec.template.spec.containers[0].image.apply(lambda image: image == settings.image)
-    hosts = pulumi.Output.all(*(each.spec.rules[0].host for each in ingresses))
+    servers_spec = _has_spec(servers, revision(specs.servers))
     return Evidence(
-        image=_all(image, _is_ready(servers)),
-        servers=_has_replicas(servers, settings.server_replicas),
-        clients=_has_replicas(clients, settings.client_replicas)
-        if isinstance(clients, StatefulSet)
-        else clients.status.apply(lambda _: True),
-        tokens=_all(*(_has_created(job, acl) for job in acl_jobs)) if acl else True,
-        ingress=hosts.apply(lambda found: all(host == settings.ingress_host for host in found)),
+        servers_spec=servers_spec,
+        servers=_all(servers_spec, _is_ready(servers)),
+        clients=_all(_has_spec(clients, revision(specs.clients)), _is_ready(clients)),
         config=_mounts(servers, config),
+        tokens=_all(*(_has_created(job, acl) for job in acl_jobs if acl)),
     )
 
 
-def require_servers(evidence: Evidence, name: str) -> None:
-    """End the program with a RunError if the servers still mount a ConfigMap that Pulumi has replaced."""
+def has_host(ingresses: Sequence[Ingress], host: str) -> pulumi.Output[bool]:
+    """Return whether the Ingresses exist, and have this host."""
+    hosts = [each.spec.rules[0].host.apply(lambda found: found == host) for each in ingresses]
+    # One that was not created has its inputs, but no status.
+    return _all(*hosts, *(each.status.apply(lambda _: True) for each in ingresses))
+
+
+def has_succeeded(job: Job, environment: Mapping[str, pulumi.Input[str]]) -> pulumi.Output[bool]:
+    """Return whether a Job has succeeded with these variables."""
+    variables = job.spec.template.spec.containers[0].env
+    found = variables.apply(lambda env: {each.name: each.value or "" for each in env})
+    same = pulumi.Output.all(environment, found).apply(lambda known: known[0].items() <= known[1].items())
+    return _all(same, pulumi.runtime.is_dry_run() or job.status.apply(lambda status: bool(status and status.succeeded)))
+
+
+def require_servers(evidence: Evidence, name: str) -> pulumi.Output[None]:
+    """Return an output that ends the program with a RunError if the servers mount a ConfigMap that was replaced."""
 
     def check(mounted: bool) -> None:
         if not mounted:
@@ -59,26 +71,30 @@ def require_servers(evidence: Evidence, name: str) -> None:
                 "would delete the ConfigMap that the servers mount. Run pulumi up without --target and --exclude"
             )
 
-    evidence.config.apply(check)
+    return evidence.config.apply(check)
 
 
 def _mounts(agents: StatefulSet, config: ConfigMap) -> pulumi.Output[bool]:
     volumes = agents.spec.template.spec.volumes
-    sources = volumes.apply(
-        lambda found: [one for each in found if each.projected for one in each.projected.sources or ()]
-    )
+    projected = volumes.apply(lambda found: [each.projected for each in found if each.projected])
+    sources = projected.apply(lambda found: [source for each in found for source in each.sources or ()])
     names = sources.apply(lambda found: [each.config_map.name for each in found if each.config_map])
     return pulumi.Output.all(config.metadata.name, names).apply(lambda known: known[0] in known[1])
 
 
-def _has_replicas(agents: StatefulSet, declared: int) -> pulumi.Output[bool]:
-    return _all(agents.spec.replicas.apply(lambda replicas: replicas == declared), _is_ready(agents))
+def _has_spec(agents: StatefulSet | DaemonSet, declared: pulumi.Output[str]) -> pulumi.Output[bool]:
+    """Compare the hash of the declared spec, because a transform may change the spec itself."""
+    found = agents.metadata.apply(lambda metadata: (metadata.annotations or {}).get(REVISION_ANNOTATION))
+    return pulumi.Output.all(found, declared).apply(lambda known: known[0] == known[1])
 
 
-def _is_ready(agents: StatefulSet) -> pulumi.Input[bool]:
+def _is_ready(agents: StatefulSet | DaemonSet) -> pulumi.Input[bool]:
     """Return whether all pods are ready. They are not if an earlier update has failed to start them."""
     if pulumi.runtime.is_dry_run():
         return True
+    if isinstance(agents, DaemonSet):
+        # The number of its pods changes with the nodes.
+        return agents.status.apply(lambda _: True)
     ready = agents.status.apply(lambda status: (status and status.ready_replicas) or 0)
     return pulumi.Output.all(ready, agents.spec.replicas).apply(lambda known: known[0] >= known[1])
 
@@ -89,8 +105,7 @@ def _has_created(job: Job, acl: Acl) -> pulumi.Output[bool]:
     secrets = volumes.apply(lambda found: [each.secret.secret_name for each in found if each.secret])
     mounted = pulumi.Output.all(acl.job.metadata.name, secrets).apply(lambda known: known[0] in known[1])
     declared = pulumi.Output.all(acl.job.data, acl.requests).apply(lambda known: {*(known[0] or ())} == {*known[1]})
-    succeeded = pulumi.runtime.is_dry_run() or job.status.apply(lambda status: bool(status and status.succeeded))
-    return _all(mounted, declared, succeeded)
+    return _all(mounted, declared, has_succeeded(job, {}))
 
 
 def _all(*facts: pulumi.Input[bool]) -> pulumi.Output[bool]:

@@ -75,3 +75,7 @@ DNS_NAMESPACE = "kube-system"
 def selector(labels: Mapping[str, str]) -> str:
     """Return kubectl's option that selects the objects with these labels."""
     return "--selector=" + ",".join(f"{key}={value}" for key, value in labels.items())
+
+
+REVISION_ANNOTATION = f"{PROJECT}/revision"
+"""The annotation of the agents' StatefulSets and DaemonSet with the hash of their declared spec."""

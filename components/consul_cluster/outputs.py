@@ -8,6 +8,7 @@ files).
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields
 from functools import cached_property
+from operator import attrgetter
 from types import NoneType
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
@@ -16,6 +17,7 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.agents.agent_files import AgentFiles
+from consul_cluster.changes.record import SECRET_KEYS
 from consul_cluster.changes.running_outputs import DECLARED, Candidate, RunningOutputs
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
@@ -35,7 +37,8 @@ from consul_cluster.trust.keys import Keys
 class Parts:
     """The parts of a declared cluster, from which the outputs are computed.
 
-    `tokens` are the secret IDs of the declared ACL tokens by token name, or None without ACLs.
+    `tokens` are the secret IDs of the declared ACL tokens by token name, or None without ACLs. `routed` is whether the
+    declared Ingress exists, if there is one.
     """
 
     cluster: Cluster
@@ -46,6 +49,7 @@ class Parts:
     services: Services
     tokens: pulumi.Output[dict[str, str]] | None
     evidence: Evidence
+    routed: pulumi.Output[bool]
 
     def server_expiry(self) -> pulumi.Output[str]:
         """Return when the servers' certificate expires, or an empty string if cert-manager renews it."""
@@ -84,13 +88,20 @@ class Parts:
         return self.tokens if self.tokens is not None else pulumi.Output.secret({})
 
 
-def _public(description: str, value: Callable[[Parts], object], names: str = "") -> Mapping[str, Any]:
-    """Return the metadata of a field. `names` is the field of Evidence for what the output names, if there is one."""
-    return {"description": description, "secret": False, "value": value, "names": names}
+Runs = Callable[[Parts], pulumi.Input[bool]]
+"""Returns whether what an output names runs as declared."""
+
+_SERVERS_RUN: Runs = attrgetter("evidence.servers")
+_CLIENTS_RUN: Runs = attrgetter("evidence.clients")
+_TOKENS_EXIST: Runs = attrgetter("evidence.tokens")
 
 
-def _secret(description: str, value: Callable[[Parts], object], names: str = "") -> Mapping[str, Any]:
-    return {**_public(description, value, names), "secret": True}
+def _public(description: str, value: Callable[[Parts], object], runs: Runs = lambda _: True) -> Mapping[str, Any]:
+    return {"description": description, "secret": False, "value": value, "runs": runs}
+
+
+def _secret(description: str, value: Callable[[Parts], object], runs: Runs = lambda _: True) -> Mapping[str, Any]:
+    return {**_public(description, value, runs), "secret": True}
 
 
 def _servers(parts: Parts) -> list[str]:
@@ -129,10 +140,12 @@ class Outputs:
     domain: str = field(
         metadata=_public("The DNS domain that Consul serves.", lambda parts: parts.cluster.settings.domain)
     )
-    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image, "image"))
-    server_hosts: list[str] = field(metadata=_public("The servers' DNS names inside Kubernetes.", _servers, "servers"))
+    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image, _SERVERS_RUN))
+    server_hosts: list[str] = field(
+        metadata=_public("The servers' DNS names inside Kubernetes.", _servers, _SERVERS_RUN)
+    )
     client_hosts: list[str] = field(
-        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients, "clients")
+        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients, _CLIENTS_RUN)
     )
     https_address: str = field(
         metadata=_public(
@@ -146,7 +159,7 @@ class Outputs:
             "caller keeps its client while that is ready. With a DaemonSet it is `consul-client`, and the client on "
             "the caller's node answers.",
             _client_api,
-            "clients",
+            _CLIENTS_RUN,
         )
     )
     dns_address: pulumi.Output[str] = field(
@@ -182,7 +195,7 @@ class Outputs:
         metadata=_public(
             "The ConfigMap with `server.json` and `client.json`.",
             lambda parts: parts.files.config.metadata.name,
-            "config",
+            lambda parts: parts.evidence.config,
         )
     )
     gossip_key: pulumi.Output[str] = field(
@@ -190,33 +203,33 @@ class Outputs:
     )
     management_token: pulumi.Output[str | None] = field(
         metadata=_secret(
-            "The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT), "tokens"
+            "The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT), _TOKENS_EXIST
         )
     )
     metrics_token: pulumi.Output[str | None] = field(
         metadata=_secret(
             "The token that may read the agents' metrics; null without ACLs.",
             lambda parts: parts.token(METRICS),
-            "tokens",
+            _TOKENS_EXIST,
         )
     )
     service_tokens: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
             "The token of each service in the setting `serviceTokens`, by the service's name.",
             Parts.service_tokens,
-            "tokens",
+            _TOKENS_EXIST,
         )
     )
     access_tokens: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
-            "The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens, "tokens"
+            "The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens, _TOKENS_EXIST
         )
     )
     outside_agents: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
             "The configuration file of each agent in the setting `outsideAgents`, by the agent's name.",
             Parts.outside_agents,
-            "tokens",
+            _TOKENS_EXIST,
         )
     )
     snapshot_password: pulumi.Output[str] = field(
@@ -229,7 +242,7 @@ class Outputs:
         metadata=_public(
             "The URL of the UI through the Ingress; null without an Ingress, so always in production.",
             lambda parts: parts.cluster.settings.ui_url,
-            "ingress",
+            lambda parts: parts.routed,
         )
     )
 
@@ -250,10 +263,12 @@ def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOu
         return {**declared}
     values: dict[str, Any] = {}
     for each, spec in zip(fields(Outputs), output_specs(), strict=True):
-        runs = getattr(parts.evidence, each.metadata["names"]) if each.metadata["names"] else True
+        runs = each.metadata["runs"](parts)
         absent = None if spec.nullable else _EMPTY.get(spec.type, DECLARED)
         # The last value may contain the last value of a secret setting.
-        secret = spec.secret or bool(parts.cluster.settings.secrets)
+        secret = spec.secret or bool(
+            parts.cluster.settings.secrets or parts.cluster.update.last_record.get(SECRET_KEYS)
+        )
         candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, absent, secret)
         values[each.name] = running.value(candidate)
     return values

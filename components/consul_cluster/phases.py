@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
-from pulumi_kubernetes.apps.v1 import DaemonSet, StatefulSet
+from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.agents.agent_files import (
@@ -16,7 +16,7 @@ from consul_cluster.agents.agent_files import (
     fill_secrets,
     mark_formed,
 )
-from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
+from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision, watch_seconds
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
 from consul_cluster.catalog.registration_objects import create_registration, create_service_policies
 from consul_cluster.catalog.sync import create_sync
@@ -27,7 +27,7 @@ from consul_cluster.consul.acl_tokens import METRICS, Token, all_tokens
 from consul_cluster.dns.cluster_dns import create_cluster_dns
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
-from consul_cluster.evidence import gather_evidence, require_servers
+from consul_cluster.evidence import Evidence, gather_evidence, has_host, has_succeeded
 from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
@@ -113,13 +113,13 @@ class Prepared:
 
 @dataclass(frozen=True)
 class Agents:
-    """The agents, their configuration, what the health check expects, and the Job that creates their tokens."""
+    """The agents, their configuration, what the health check expects, their ACL Job, and whether they run."""
 
     servers: StatefulSet
-    clients: StatefulSet | DaemonSet
     files: AgentFiles
     expected: Expected
     acl_jobs: Sequence[Job]
+    evidence: Evidence
 
 
 def guard(name: str, settings: Settings, update: Update, given: Mapping[int, GivenCa], steps: Steps) -> Credentials:
@@ -156,7 +156,8 @@ def lay_foundation(name: str, settings: Settings, update: Update, credentials: C
 def check_servers(base: Foundation, failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, and let Envoy check the tracing before Consul gets it."""
     cluster = base.cluster
-    guard = ServersGuard(cluster.naming.name, base.storage.volumes[: cluster.settings.server_replicas], base.opts)
+    volumes = base.storage.volumes[: cluster.settings.server_replicas]
+    guard = ServersGuard(cluster.naming.name, volumes, watch_seconds(cluster.settings), base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(job, *create_tracing_check(cluster, steps.next()))
@@ -190,7 +191,8 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     acl_jobs = prepared.acl_jobs or create_acl_job(cluster, files, base.acl, checked.job, [servers], checked.opts)
     clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
-    return Agents(servers, clients, files, expected, acl_jobs)
+    evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)
+    return Agents(servers, files, expected, acl_jobs, evidence)
 
 
 def check_health(base: Foundation, prepared: Prepared, agents: Agents, steps: Steps) -> pulumi.Stash:
@@ -198,7 +200,8 @@ def check_health(base: Foundation, prepared: Prepared, agents: Agents, steps: St
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
     job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
     opts = protected(steps.next(job), when=settings.production)
-    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, opts)
+    checks = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
+    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, checks, opts)
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
     # would wait for a leader.
     mark_formed(cluster, steps.next(healthy))
@@ -230,8 +233,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
-    running = agents.servers, agents.clients, agents.files.config
-    evidence = gather_evidence(cluster.settings, *running, acl, agents.acl_jobs, ingress)
-    if not cluster.update.adopts:
-        require_servers(evidence, cluster.naming.name)
-    return Parts(cluster, base.keys, authority, base.certificates, agents.files, base.services, tokens, evidence)
+    routed = has_host(ingress, cluster.settings.ingress_host)
+    keys, services = base.keys, base.services
+    return Parts(cluster, keys, authority, base.certificates, agents.files, services, tokens, agents.evidence, routed)

@@ -50,7 +50,7 @@ def test_a_lost_state_is_recreated(production: Stack, consul: Consul) -> None:
     assert "CA 2 signs" in consul_cluster(production, *adopt)
     # New certificates, also for sidecars, and the Jobs that check them.
     certificates = {"SecretPatch consul", "SecretPatch consul-client", "ConfigMap consul-registration"}
-    assert changes(production) == certificates | {"Job consul-acl", "Job consul-health"}
+    assert changes(production) == certificates | {"Job consul-acl", "Job consul-health", "ConfigMap consul-health"}
     # This cluster saves no snapshots, so it does not have their password.
     new = {"caCertificate", "serverCertificateExpiry", "snapshotPassword"}
     assert {name for name, value in production.outputs().items() if value != outputs[name]} == new

@@ -27,8 +27,9 @@ def stacks(cluster: LocalKubernetes, tmp_path: Path) -> Iterator[tuple[Stack, St
 def test_a_namespace_of_others_is_refused(stacks: tuple[Stack, Stack], cluster: LocalKubernetes) -> None:
     first, second = stacks
     assert "shared exists, and belongs to consul of the stack organization/consul-cluster/first" in refusal(second)
-    assert "conflict with" in second.refused()
-    assert not [resource for resource in second.deployment() if resource["type"].startswith("kubernetes:")]
+    assert "shared exists, and belongs to consul of the stack" in second.refused()
+    managed = [resource for resource in second.deployment() if not resource.get("external")]
+    assert not [resource for resource in managed if resource["type"].startswith("kubernetes:")]
     # The namespace of a destroyed production stack remains, and so does that of an interrupted first update.
     first.lose_state()
     first.preview()

@@ -137,7 +137,7 @@ def test_an_agent_that_this_change_has_started_must_not_have_crashed(cluster):
     assert health(cluster, ROLLOUT_SECONDS="0") == HEALTHY
     # As in a new pod.
     cluster.kill("consul-client-0")
-    (cluster.folder / "consul-client-0" / "first-start").unlink()
+    (cluster.folder / "consul-client-0" / "starts").unlink()
     cluster.start("consul-client-0")
     assert health(cluster) == HEALTHY
 

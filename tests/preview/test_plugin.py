@@ -122,6 +122,19 @@ def test_another_program_creates_the_same_resources_as_the_stack(stack: Stack, c
     assert "error" not in printed
 
 
+def test_a_failed_update_of_a_yaml_program_deletes_nothing(example: Consumer) -> None:
+    program = example.project / "Pulumi.yaml"
+    with_cluster = program.read_text()
+    only_stash = {"resources": {"removed": {"type": "pulumi:index:Stash", "properties": {"input": 1}}}, "outputs": {}}
+    program.write_text(yaml.safe_dump(yaml.safe_load(with_cluster) | only_stash))
+    example.up()
+    program.write_text(with_cluster)
+    # Without Kubernetes, the namespace fails.
+    result = example.pulumi("up", "--yes", "--skip-preview", "--continue-on-error", check=False)
+    assert "has failed, so Pulumi deletes nothing" in " ".join(result.stdout.split())
+    assert [urn for urn in example.urns() if urn.endswith("::removed")]
+
+
 def test_secrets_stay_secret(consumer: Consumer) -> None:
     consumer.up(*WITHOUT_CLUSTER)
     by_type = {resource["type"]: resource for resource in consumer.deployment()}

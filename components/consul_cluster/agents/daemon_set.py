@@ -7,9 +7,6 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.pod_template import Role, max_unavailable, pod_template
 from consul_cluster.cluster import Cluster
-from consul_cluster.identity import CLIENT
-from consul_cluster.kubernetes.annotations import PATCH_FORCE
-from consul_cluster.kubernetes.lint_waivers import waivers
 
 # The number of nodes is unknown here. One at a time, about 100 clients restart in this time.
 DAEMON_SET_MINUTES = 60
@@ -26,14 +23,12 @@ def daemon_set_spec(cluster: Cluster, files: AgentFiles, role: Role) -> DaemonSe
     }
 
 
-def create_daemon_set(cluster: Cluster, spec: DaemonSetSpecArgsDict, opts: pulumi.ResourceOptions) -> DaemonSet:
+def create_daemon_set(
+    cluster: Cluster, metadata: ObjectMetaArgsDict, spec: DaemonSetSpecArgsDict, opts: pulumi.ResourceOptions
+) -> DaemonSet:
     """Create the clients' DaemonSet."""
     name = cluster.naming.clients
     limit = f"{DAEMON_SET_MINUTES}m"
     limits = pulumi.ResourceOptions(custom_timeouts=pulumi.CustomTimeouts(create=limit, update=limit))
     opts = pulumi.ResourceOptions.merge(opts, limits)
-    metadata: ObjectMetaArgsDict = {
-        **cluster.metadata(name, CLIENT),
-        "annotations": {**PATCH_FORCE, **waivers(cluster.settings)},
-    }
     return DaemonSet(name, metadata=metadata, spec=spec, opts=opts)

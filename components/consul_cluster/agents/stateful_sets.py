@@ -29,7 +29,7 @@ from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
 from consul_cluster.engine.output_values import UNKNOWN
-from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
+from consul_cluster.identity import CLIENT, DAEMON_SET, REVISION_ANNOTATION, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.pending_pod import watch_stateful_set
@@ -43,8 +43,7 @@ from consul_cluster.storage import Storage
 _VOTE_PROBES = 1800
 _VOTE_TIMEOUT_SECONDS = 3
 
-# For how long a server with a new pod template must vote until it has started (vote.sh). Production watches every
-# server. Development watches the first one, for less than a tenth of the time of its rolling update.
+# Production watches every server. Development watches the first one, for less than a tenth of its rolling update.
 _PRODUCTION_WATCH_SECONDS = 60
 _DEVELOPMENT_WATCH_SECONDS = 5
 
@@ -206,11 +205,15 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
     return AgentSpecs(_spec(cluster, files, servers), clients_spec)
 
 
+def watch_seconds(settings: Settings) -> int:
+    """Return for how long a server with a new pod template must vote until it has started."""
+    return _PRODUCTION_WATCH_SECONDS if settings.production else _DEVELOPMENT_WATCH_SECONDS
+
+
 def _watch(settings: Settings) -> list[str]:
     """Return the arguments of vote.sh."""
-    if settings.production:
-        return [str(_PRODUCTION_WATCH_SECONDS)]
-    return [str(_DEVELOPMENT_WATCH_SECONDS), f"{agent_config.CONFIG_DIR}/{agent_config.BOOTSTRAP_FILE}"]
+    only_first = [] if settings.production else [f"{agent_config.CONFIG_DIR}/{agent_config.BOOTSTRAP_FILE}"]
+    return [str(watch_seconds(settings)), *only_first]
 
 
 def _has_leader(settings: Settings) -> ProbeArgsDict:
@@ -242,6 +245,7 @@ def _removed_cas(cluster: Cluster) -> dict[str, str]:
 
 def create_servers(cluster: Cluster, spec: StatefulSetSpecArgsDict, opts: pulumi.ResourceOptions) -> StatefulSet:
     """Create the servers' StatefulSet."""
+    declared = revision(spec)
     if cluster.update.starts_over and pulumi.runtime.is_dry_run():
         # The preview of a replacement asks the API server whether it would take the new spec, but the old StatefulSet
         # is still there, so the answer is no. Pulumi does not ask if a value is unknown.
@@ -250,7 +254,7 @@ def create_servers(cluster: Cluster, spec: StatefulSetSpecArgsDict, opts: pulumi
         # Kubernetes cannot change the template. It matters only for a claim that somebody deletes: the others exist.
         opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.volumeClaimTemplates"]))
     minutes = _Minutes(create=_NEW_SERVERS_MINUTES, update=server_minutes(cluster.settings.server_replicas))
-    return _stateful_set(cluster, cluster.naming.name, SERVER, spec, minutes, opts)
+    return _stateful_set(cluster, _metadata(cluster, SERVER, declared), spec, minutes, opts)
 
 
 def server_minutes(servers: int) -> int:
@@ -262,12 +266,12 @@ def create_clients(
     cluster: Cluster, spec: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict, opts: pulumi.ResourceOptions
 ) -> StatefulSet | DaemonSet:
     """Create the clients' StatefulSet or DaemonSet."""
-    settings = cluster.settings
+    settings, metadata = cluster.settings, _metadata(cluster, CLIENT, revision(spec))
     if settings.client_kind == DAEMON_SET:
-        return create_daemon_set(cluster, cast("DaemonSetSpecArgsDict", spec), opts)
+        return create_daemon_set(cluster, metadata, cast("DaemonSetSpecArgsDict", spec), opts)
     minutes = client_minutes(settings)
     spec = cast("StatefulSetSpecArgsDict", spec)
-    clients = _stateful_set(cluster, cluster.naming.clients, CLIENT, spec, _Minutes(minutes, minutes), opts)
+    clients = _stateful_set(cluster, metadata, spec, _Minutes(minutes, minutes), opts)
     clients.spec.apply(lambda live: pulumi.warn(_IGNORED, clients) if is_ignored(settings, live) else None)
     return clients
 
@@ -292,17 +296,21 @@ def is_ignored(settings: Settings, live: StatefulSetSpec) -> bool:
     return rolling_update is None or rolling_update.max_unavailable is None
 
 
+def _metadata(cluster: Cluster, component: str, declared: pulumi.Output[str]) -> ObjectMetaArgsDict:
+    name = cluster.naming.name if component == SERVER else cluster.naming.clients
+    annotations = {**PATCH_FORCE, **waivers(cluster.settings), REVISION_ANNOTATION: declared}
+    return {**cluster.metadata(name, component), "annotations": annotations}
+
+
 def _stateful_set(
     cluster: Cluster,
-    name: str,
-    component: str,
+    metadata: ObjectMetaArgsDict,
     spec: StatefulSetSpecArgsDict,
     minutes: _Minutes,
     opts: pulumi.ResourceOptions,
 ) -> StatefulSet:
     limits = pulumi.CustomTimeouts(create=f"{minutes.create}m", update=f"{minutes.update}m")
-    annotations = {**PATCH_FORCE, **waivers(cluster.settings)}
-    metadata: ObjectMetaArgsDict = {**cluster.metadata(name, component), "annotations": annotations}
+    name = str(metadata.get("name"))
     opts = pulumi.ResourceOptions.merge(
         protected(opts, when=cluster.update.protects_data),
         pulumi.ResourceOptions(custom_timeouts=limits, hooks=watch_stateful_set(name, max(minutes), opts)),

@@ -8,14 +8,14 @@ import pulumi
 from pulumi_kubernetes.core.v1 import PersistentVolume
 
 from consul_cluster.changes import mark
-from consul_cluster.changes.live_refusals import deleted, misleading_alias, released, unchecked
+from consul_cluster.changes.live_refusals import UNCONFIRMED, deleted, misleading_alias, released, unchecked
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.order import known_after
-from consul_cluster.engine.output_values import hook_value, value_of
+from consul_cluster.engine.output_values import UNKNOWN, hook_value, value_of
 from consul_cluster.settings import Settings
 
 if TYPE_CHECKING:
@@ -74,7 +74,7 @@ def created_once(update: Update, fingerprint: str, opts: pulumi.ResourceOptions)
         return opts
 
     async def refuse(_args: pulumi.ResourceHookArgs) -> None:
-        _raise_all(refusals({fingerprint: "old"}, {fingerprint: "new"}))
+        _raise_all(refusals(update.last_record, {fingerprint: UNKNOWN}))
 
     return hooked(opts, pulumi.ResourceHookBinding(before_create=[resource_hook(fingerprint, refuse, previews=True)]))
 
@@ -92,12 +92,21 @@ def _storage_classes(name: str, update: Update, opts: pulumi.ResourceOptions) ->
     return [StorageClass.get(f"{name}-storage", update.enlarged_class, opts)]
 
 
-def mark_healthy(name: str, settings: Settings, update: Update, opts: pulumi.ResourceOptions) -> pulumi.Stash:
+def mark_healthy(
+    name: str, settings: Settings, update: Update, checks: Sequence[pulumi.Output[bool]], opts: pulumi.ResourceOptions
+) -> pulumi.Stash:
     """Create and return the mark of a healthy cluster, with what its health check has confirmed.
 
     `opts` must make it depend on the health check, and protect it in production: a cluster that lost it could start
-    over.
+    over. A hook refuses to write it unless all `checks` are true: the health check may be left out of the update.
     """
+
+    async def refuse(_args: pulumi.ResourceHookArgs) -> None:
+        if not all([await value_of(each) for each in checks]):
+            raise RefusedError(UNCONFIRMED)
+
+    hook = resource_hook(f"{name}{mark.SUFFIX}", refuse)
+    opts = hooked(opts, pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook]))
     value = mark.healthy_mark(settings.model_dump(mode="json", by_alias=True), update.confirmed)
     return pulumi.Stash(f"{name}{mark.SUFFIX}", input=value, opts=opts)
 
@@ -115,8 +124,11 @@ class ServersGuard:
     During an allowed update, it deletes the pods that would block the rolling update.
     """
 
-    def __init__(self, name: str, volumes: Sequence[PersistentVolume], opts: pulumi.ResourceOptions) -> None:
-        """Prepare the hooks; `name` is the component's name, and `volumes` are those of its servers."""
+    def __init__(
+        self, name: str, volumes: Sequence[PersistentVolume], watch_seconds: int, opts: pulumi.ResourceOptions
+    ) -> None:
+        """Prepare the hooks; `name` is the component's name. `volumes` and `watch_seconds` are those of its servers."""
+        self._name, self._watch_seconds = name, watch_seconds
         self._checked = False
         self._volumes = volumes
         self._opts = opts
@@ -170,8 +182,9 @@ class ServersGuard:
             before, after = await hook_value(args.old_inputs, "spec"), await hook_value(args.new_inputs, "spec")
             metadata = await hook_value(args.old_outputs, "metadata")
             generation = metadata["generation"] + (before["template"] != after["template"])
+            watch = self._watch_seconds if args.name == self._name else 0
             # The update starts when the hook has returned.
-            self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts)))
+            self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts, watch)))
 
 
 def was_restarted(spec: Mapping[str, Any]) -> bool:

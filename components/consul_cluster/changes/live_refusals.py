@@ -34,6 +34,11 @@ _FORGOTTEN_ALIAS = Refusal(
 LIVE_REFUSALS = (_USED_NAMESPACE, _MISSING_NAMESPACE, _LOST_STATE, _FORGOTTEN_ALIAS)
 """The kinds of these refusals, for docs/security.md."""
 
+UNCONFIRMED = (
+    "The stack's state would record a change as confirmed, although this update has left out the health check or the "
+    "servers. Run pulumi up without --target and --exclude"
+)
+
 
 def used_namespace(namespace: str, user: str) -> str:
     """Return the message for the first update of a stack whose namespace exists.
@@ -55,7 +60,8 @@ def forgotten_alias(naming: Naming, old_urn: str) -> str:
     """Return the message for a cluster that has another URN than in the state, and no alias."""
     return (
         f"The cluster {naming.name} in the namespace {naming.namespace} has another parent than in the stack's state, "
-        f"and no alias: {_FORGOTTEN_ALIAS.reason}. {_FORGOTTEN_ALIAS.way}. The old URN: {old_urn}"
+        f"and no alias: {_FORGOTTEN_ALIAS.reason}. {_FORGOTTEN_ALIAS.way}. If this is a second cluster, in another "
+        f"Kubernetes cluster, Pulumi 3.269 or later must be able to reach it. The old URN: {old_urn}"
     )
 
 

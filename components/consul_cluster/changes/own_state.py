@@ -69,5 +69,5 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
         try:
             return result_of(exists(_CONFIG_MAP, f"{naming.namespace}/{config['metadata']['name']}", opts))
         except NoAnswerError:
-            break
-    return True
+            return True
+    return False

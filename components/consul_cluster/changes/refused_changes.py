@@ -28,6 +28,6 @@ def refused_changes(settings: Settings, update: Update, fingerprints: Mapping[st
     found = [*refusals({**before, **update.generations}, after, running), *refusals(before, after)]
     if update.running_servers:
         # The record may also have another number of servers than their StatefulSet.
-        restarts = Running(restarts=restarts_servers(before, settings))
+        restarts = Running(restarts=update.outdated_servers or restarts_servers(before, settings))
         found += refusals({"serverReplicas": update.running_servers}, after, restarts)
     return [*dict.fromkeys(found)]

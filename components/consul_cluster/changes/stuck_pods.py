@@ -13,6 +13,9 @@ from consul_cluster.polling import poll
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
 
+# From a server's start until it votes, and from the end of its watch until Kubernetes says that it has started.
+_PROBE_SECONDS = 15
+
 
 def may_be_stuck(status: Mapping[str, Any]) -> bool:
     """Return whether the status of a StatefulSet shows a pod that is not ready, or an unfinished rolling update."""
@@ -38,14 +41,24 @@ def _has_started(pod: Mapping[str, Any]) -> bool:
     return {each.get("started") for each in pod["status"].get("containerStatuses", ())} == {True}
 
 
-async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int, opts: pulumi.ResourceOptions) -> None:
+def _may_be_watched(pod: Mapping[str, Any], stateful_set: Mapping[str, Any]) -> bool:
+    is_first = pod["metadata"]["name"].endswith(f"-{stateful_set['spec']['replicas'] - 1}")
+    return not is_first and any("running" in each["state"] for each in pod["status"].get("containerStatuses", ()))
+
+
+async def delete_stuck_pods(
+    metadata: Mapping[str, Any], generation: int, opts: pulumi.ResourceOptions, watch_seconds: int = 0
+) -> None:
     """Delete the stuck pods of the StatefulSet with this metadata, once Kubernetes has noticed its `generation`.
+
+    A server that runs may be a voter that has not started because it is watched (vote.sh). It gets `watch_seconds` to
+    finish, unless it is the first of the rolling update.
 
     A failure is only a warning, because most versions of Kubernetes go on by themselves.
     """
     try:
         kubectl = (await kubectl_of(opts)).within(_WAIT_SECONDS)
-        deleted = await asyncio.to_thread(_delete, kubectl, metadata, generation)
+        deleted = await asyncio.to_thread(_delete, kubectl, metadata, generation, watch_seconds)
     except KubectlError as error:
         pulumi.warn(
             f"Cannot delete pods that may block the rolling update of {metadata['name']}: {error}\n"
@@ -57,10 +70,14 @@ async def delete_stuck_pods(metadata: Mapping[str, Any], generation: int, opts: 
         pulumi.info(f"Deleted outdated pods that had not started: {', '.join(deleted)}")
 
 
-def _delete(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int) -> list[str]:
+def _delete(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int, watch_seconds: int) -> list[str]:
     """Delete the stuck pods, and return their names."""
     namespace, stateful_set = metadata["namespace"], _updated(kubectl, metadata, generation)
-    stuck = stuck_pods(stateful_set, kubectl.get(namespace, "pods")["items"])
+    stuck: list[Mapping[str, Any]] = []
+    for _ in poll(watch_seconds and watch_seconds + _PROBE_SECONDS):
+        stuck = stuck_pods(stateful_set, kubectl.get(namespace, "pods")["items"])
+        if not watch_seconds or not any(_may_be_watched(pod, stateful_set) for pod in stuck):
+            break
     if stuck:
         pods = json.dumps({"apiVersion": "v1", "kind": "List", "items": stuck})
         delete = ("--namespace", namespace, "delete", "--filename=-", "--wait=false", "--ignore-not-found")

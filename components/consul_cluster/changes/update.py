@@ -13,6 +13,7 @@ from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, r
 from consul_cluster.changes.refusals import refusals
 from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.stack import State, is_connected
+from consul_cluster.identity import REVISION_ANNOTATION
 from consul_cluster.naming import Naming
 from consul_cluster.settings import PROJECT, Settings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
@@ -73,6 +74,8 @@ class Update:
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     running_servers: int = 0
     """The number of replicas of that StatefulSet."""
+    outdated_servers: bool = field(default=False, compare=False)
+    """Whether that StatefulSet is of a version of this program without REVISION_ANNOTATION: its servers restart."""
     has_namespace: bool = False
     """Whether an earlier update has created the namespace."""
     filled_secrets: bool = False
@@ -186,6 +189,7 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         left_mesh=tuple(each for each in before.get("meshNamespaces", ()) if each not in settings.mesh_namespaces),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
+        outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
         has_namespace=has_namespace,
         filled_secrets=any(objects_in(state, _SECRET_PATCH, name, namespace)),
         adopts=adopts,

@@ -32,8 +32,8 @@ class Failure:
         return False
 
 
-def fail_with_children(component: pulumi.Resource, message: str) -> None:
-    """End the program with a RunError if a child has failed. The program's other resources finish first.
+def fail_with_children(component: pulumi.Resource, message: str) -> pulumi.Output[None]:
+    """Return an output that ends the program with a RunError if a child fails. Its other resources finish first.
 
     With `--continue-on-error`, the program would end normally. The engine would then delete every resource that the
     program no longer declares, although the running pods may still need it.
@@ -44,8 +44,8 @@ def fail_with_children(component: pulumi.Resource, message: str) -> None:
             await wait_for_rpcs(await_all_outstanding_tasks=False)
             raise pulumi.RunError(message)
 
-    # The SDK waits for every output, and ends the program with its error.
-    pulumi.Output.from_input(check())
+    checked: Any = check()
+    return pulumi.Output.from_input(checked)
 
 
 async def has_failed(resource: pulumi.Resource) -> bool:

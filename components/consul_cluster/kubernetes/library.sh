@@ -237,11 +237,16 @@ recursor_options() { sed -n 's/^nameserver  */-recursor=/p' "${CONSUL_RESOLV_CON
 # The file with the time at which the startup probe first saw this server's agent vote.
 VOTING_SINCE="${TMPDIR:-/tmp}/voting-since"
 
-# The file with the time at which the first agent of this pod started.
-FIRST_START="${TMPDIR:-/tmp}/first-start"
+# The file with a line for each start of this pod's agent: its time. Whoever restarts the agent on purpose removes the file.
+STARTS="${TMPDIR:-/tmp}/starts"
 
-# If the pod has had an agent before, print an option that tells the health check when the first one started, and when this one does.
-restart_options() { if [ -s "$FIRST_START" ]; then echo "-node-meta=restarted:$(cat "$FIRST_START"),$(now)"; else now >"$FIRST_START"; fi; }
+has_crashed() { [ -e "$STARTS" ] && [ "$(wc -l <"$STARTS")" -gt 1 ]; }
+
+# Note a start. After a crash, print an option that tells the health check when the first agent started, and when this one does.
+restart_options() {
+    now >>"$STARTS"
+    ! has_crashed || echo "-node-meta=restarted:$(head -n 1 "$STARTS"),$(now)"
+}
 
 # `empty_agent IP PORT OPTION… &`: become an agent that keeps nothing, and serves only HTTP. It asks itself for its address family.
 empty_agent() {

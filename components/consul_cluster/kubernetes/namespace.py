@@ -47,12 +47,18 @@ def refuse_takeover(
             if metadata and (user := other_user(metadata, _owner(naming), dry_run=False)):
                 raise pulumi.RunError(used_namespace(namespace, user))
         for name in () if update.filled_secrets else (naming.name, naming.clients):
-            if result_of(exists("kubernetes:core/v1:Secret", f"{namespace}/{name}", opts)) and result_of(
-                value_of(Secret.get(f"{name}-existing", f"{namespace}/{name}", child).data)
-            ):
+            if _has_data(namespace, name, component, opts):
                 raise pulumi.RunError(lost_state(namespace, naming.name))
     except NoAnswerError as error:
         pulumi.warn(f"Cannot check whether others use the namespace {namespace}: {error}", component)
+
+
+def _has_data(namespace: str, secret: str, component: pulumi.Resource, opts: pulumi.ResourceOptions) -> bool:
+    if not result_of(exists("kubernetes:core/v1:Secret", f"{namespace}/{secret}", opts)):
+        return False
+    # The state keeps what is read, and `kubectl apply` copies the data into an annotation.
+    hidden = pulumi.ResourceOptions(parent=component, additional_secret_outputs=["metadata"])
+    return bool(result_of(value_of(Secret.get(f"{secret}-existing", f"{namespace}/{secret}", hidden).data)))
 
 
 def create_namespace(naming: Naming, settings: Settings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
@@ -104,7 +110,7 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
     """Return the cluster. Until an update has filled the `secrets`, objects in its namespace then wait for a check.
 
     The check raises RunError if the Secrets have data already: agents use them. Pulumi would take over every object
-    that exists.
+    that exists. This check is for previews, and for updates in which `refuse_takeover` gets no answer.
     """
     if cluster.update.filled_secrets or cluster.update.adopts:
         return cluster

@@ -16,6 +16,7 @@ from consul_cluster.consul.agent_config import (
     TLS_DIR,
 )
 from consul_cluster.identity import AGENT, CLIENT, selector
+from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
@@ -59,6 +60,10 @@ def container_of_agent(pod: Mapping[str, Any]) -> dict[str, Any]:
     """Return the agent's container in a pod or a pod template. Pure."""
     containers: list[dict[str, Any]] = pod["spec"]["containers"]
     return next(container for container in containers if container["name"] == AGENT)
+
+
+RESTART = with_library('rm -f "$STARTS"; kill 1').strip()
+"""A script that restarts an agent's container. The health check does not take this for a crash."""
 
 
 @dataclass(frozen=True)

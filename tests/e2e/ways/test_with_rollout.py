@@ -81,6 +81,13 @@ def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason
     stack.up()
 
 
+def test_no_change_is_confirmed_without_the_health_check(stack, consul):
+    with stack.configured(stack.settings | {"gossipKeys": [1, 2]}):
+        result = stack.pulumi("up", "--yes", "--skip-preview", "--exclude=**Job::consul-health", check=False)
+    assert "has left out the health check" in " ".join(result.stdout.split())
+    stack.up()
+
+
 def test_a_cluster_gets_a_parent_only_with_an_alias(stack, consul):
     program = stack.project / "__main__.py"
     agents, start = consul.uids(), PROGRAM.partition("runpy.run_path")[0]

@@ -1,8 +1,11 @@
 """A refused setting, a failed pre-flight check, and updates of other resources."""
 
+import json
+
 import pytest
 
 from tests.support.consul import Consul
+from tests.support.secrets import shows
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
 from tests.support.ways import PROGRAM, WAYS, automated, failed_update, nothing_lost, project_with
@@ -49,7 +52,8 @@ def test_the_automation_api_takes_over_nothing(stack, consul, tmp_path):
     other = Stack(tmp_path / "stack", kubeconfig=stack.kubeconfig, project=project_with(tmp_path / "project"))
     theirs = Consul(stack.kubeconfig, "theirs")
     theirs.kubectl("create", "namespace", "theirs")
-    theirs.kubectl("create", "secret", "generic", "consul", "--from-literal=theirs=1")
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "consul"}, "stringData": {"a": "swordfish"}}
+    theirs.kubectl("apply", "--filename=-", stdin=json.dumps(secret))
     before = theirs.kubectl("get", "namespace/theirs", "secret/consul", "--output=yaml"), consul.lasting_objects()
     for settings, reason in (
         ({"namespace": "theirs"}, "theirs exists, and was created by kubectl-create"),
@@ -59,6 +63,7 @@ def test_the_automation_api_takes_over_nothing(stack, consul, tmp_path):
     ):
         other.configure(E2E_DEVELOPMENT | settings)
         assert reason in " ".join(automated(other, "up").stdout.split())
+        assert not shows(other.state.read_text(), "swordfish")
         assert automated(other, "destroy").returncode == 0
     assert (
         theirs.kubectl("get", "namespace/theirs", "secret/consul", "--output=yaml"),

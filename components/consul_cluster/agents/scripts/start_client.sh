@@ -19,7 +19,7 @@ stay_joined() {
         sleep 15
         echo "This client is no longer a member of the cluster. Stopping its agent: $said"
         # This is no crash.
-        rm -f "$FIRST_START"
+        rm -f "$STARTS"
         # The process group, which contains the agent.
         kill 0
     done

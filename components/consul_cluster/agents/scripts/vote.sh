@@ -1,8 +1,8 @@
 # Startup probe of a server: succeed when this server is a voter, gets the Raft log from the leader, and has applied what it got.
 # Otherwise a rolling update could stop the next server while the leader still calls this server's old pod. Or this server
 # could become the leader with an old catalog, and answer no write, or send Envoys old endpoints.
+# With a new pod template, it must also vote for some time without a crash: docs/adr/0054-watch-new-agents.md.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
-# With a new pod template, it must also vote for some time, so that a crash soon after its start stops the rolling update.
 #   VOTER_FILE, FORMED_FILE  the first is created when the server votes, for start_server.sh; the second exists if the cluster was healthy
 #   CONSUL_POD_REVISION  the hash of the pod's template
 #   $1  for how many seconds a server with a new pod template must vote
@@ -43,11 +43,15 @@ has_voted_for() {
     [ $(($(now) - $(cat "$VOTING_SINCE"))) -ge "$1" ]
 }
 
-# `is_proven SECONDS [FILE]`: the volume keeps the last template that was, so that a server comes back from other restarts at once.
+# `is_proven SECONDS [FILE]`: the volume keeps the hash of the last template that has passed, so other restarts take no longer.
 is_proven() {
     local proven="${VOTER_FILE%/*}/proven-template"
     [ "$(cat "$proven" 2>/dev/null)" != "$CONSUL_POD_REVISION" ] || return 0
-    ! is_watched "${2-}" || has_voted_for "$1" || return
+    if is_watched "${2-}"; then
+        # A server with a new disk is in no rolling update, so it may try again.
+        [ ! -e "$proven" ] || ! has_crashed || fail "This server has crashed with a new pod template. Take the change back, or delete the pod."
+        has_voted_for "$1" || return
+    fi
     # The disk may be full.
     echo "$CONSUL_POD_REVISION" >"$proven" || true
 }

@@ -16,7 +16,7 @@ import typer
 from consul_cluster.consul.agent_config import DATA_DIR, OWN_URL, VOTER_FILE
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.recovery.completion import wait_until_complete
-from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
+from consul_cluster.operations.server import CA_CERTIFICATES, RESTART, Server, check_context
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.quorum import majority
 from consul_cluster.settings import MOST_SERVERS
@@ -35,7 +35,7 @@ _FORM_CLUSTER = f"""
 leader=$(curl --silent --fail --max-time 5 {OWN_URL}/v1/status/leader)
 [ "$(echo "$leader" | jq length)" = 0 ] || {{ echo "There is a leader now: $leader"; exit 1; }}
 jq --null-input --arg id "$1" --arg address "$2" '[{{$id, $address, non_voter: false}}]' >{DATA_DIR}/raft/peers.json
-(sleep 1; kill 1) >/dev/null 2>&1 &
+(sleep 1; {RESTART}) >/dev/null 2>&1 &
 """
 
 

@@ -4,7 +4,7 @@ from contextlib import suppress
 from datetime import datetime
 
 from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.server import Server
+from consul_cluster.operations.server import RESTART, Server
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ENDED, peer_states
 from consul_cluster.operations.terminal import OperationError
@@ -45,7 +45,7 @@ def _restart_leader(server: Server) -> bool:
         if not any(server.call("operator/autopilot/state")["Healthy"] for _ in poll(_HEALTHY_SECONDS)):
             return False
         print("Restarting the leader, so that the peers connect again", flush=True)
-        (leader := server.leader()).run("kill 1")
+        (leader := server.leader()).run(RESTART)
     except OperationError:
         return False
     # The end of the container fails this call. Until then, a message could come over an old connection.

@@ -8,7 +8,7 @@ from typing import Any
 
 from consul_cluster.identity import AGENT, CLIENT, selector
 from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.server import Server
+from consul_cluster.operations.server import RESTART, Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.registrations import Registration, foreign_nodes
 from consul_cluster.operations.snapshots.save import open_file, save
@@ -117,7 +117,7 @@ def _restart(server: Server, pod: str) -> bool:
     old = before.get(pod, {}).get("containerID")
     # A pod that was deleted meanwhile needs no restart.
     with suppress(OperationError):
-        replace(server, pod=pod).run("kill 1")
+        replace(server, pod=pod).run(RESTART)
     for _ in poll(_TIMEOUT_SECONDS):
         # A DaemonSet gives the successor of a deleted pod another name.
         awaited = [status for name, status in _client_containers(server).items() if name == pod or name not in before]

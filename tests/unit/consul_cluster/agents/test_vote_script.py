@@ -54,6 +54,15 @@ def test_a_server_with_a_new_template_must_vote_for_some_time_once(tmp_path: Pat
     assert has_started(tmp_path, "60")
 
 
+@pytest.mark.parametrize("new_disk", [False, True])
+def test_a_crash_with_a_new_template_stops_the_rolling_update(tmp_path: Path, new_disk: bool) -> None:
+    (tmp_path / "formed").touch()
+    (tmp_path / "starts").write_text("1\n2\n")
+    if not new_disk:
+        (tmp_path / "proven-template").write_text("old\n")
+    assert has_started(tmp_path, "0") is new_disk
+
+
 def test_a_new_cluster_is_not_watched(tmp_path: Path) -> None:
     assert has_started(tmp_path, "60")
     (tmp_path / "formed").touch()

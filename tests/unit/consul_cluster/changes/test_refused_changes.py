@@ -2,15 +2,21 @@
 
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import update_of
+from consul_cluster.identity import REVISION_ANNOTATION
 from tests.support.graph import in_state, production, stash
 
 
-def refused(before, after, running=None, healthy=True, recorded=None, fingerprints=None):
+def refused(
+    before, after, running=None, healthy=True, recorded=None, fingerprints=None, annotation=REVISION_ANNOTATION
+):
     state = stash("consul", {**update_of("consul", before, {}).record, **(recorded or {})})
     if healthy:
         state |= stash("consul-healthy", {"image": before.image})
     if running:
-        outputs = {"metadata": {"namespace": "consul"}, "spec": {"replicas": float(running)}}
+        outputs = {
+            "metadata": {"namespace": "consul", "annotations": {annotation: "1"}},
+            "spec": {"replicas": float(running)},
+        }
         state |= in_state("kubernetes:apps/v1:StatefulSet", "consul", outputs)
     update = update_of("consul", after, {urn: resource["outputs"] for urn, resource in state.items()})
     return " ".join(refused_changes(after, update, fingerprints or {}))
@@ -31,6 +37,7 @@ def test_no_server_may_restart_while_as_many_go_as_may_be_lost():
     five = production(server_replicas=5)
     assert "change the number alone" in refused(five, production(log_level="warn"), running=5)
     assert refused(five, production(service_tokens=("web",)), running=5) == ""
+    assert "change the number alone" in refused(five, production(), running=5, annotation="of an earlier version")
     # The update to five servers has failed before it added them.
     assert refused(five, production(log_level="warn"), running=3) == ""
 

@@ -37,7 +37,7 @@ class FakeServer(Server):
     def run(self, script: str, *_: Any, **__: Any) -> str:
         if script != "date +%s" and (self.restarted or not self.reachable):
             raise OperationError("container not found")
-        if script == "kill 1":
+        if script.endswith("kill 1"):
             self.restarted.append(self.pod)
         return RESTORED
 

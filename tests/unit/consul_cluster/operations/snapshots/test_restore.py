@@ -85,7 +85,7 @@ class FakeServer(Server):
         self.arguments.extend(arguments)
         if "snapshot restore" in script:
             self.actions.append("restore")
-        if script == "kill 1":
+        if script.endswith("kill 1"):
             self.actions.append(f"restart {self.pod}")
         if arguments == ("sh", "-c", "make_all"):
             self.actions.append(f"create tokens in {self.pod}")
