@@ -8,7 +8,6 @@ files).
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields
 from functools import cached_property
-from operator import attrgetter
 from types import NoneType
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
@@ -88,20 +87,25 @@ class Parts:
         return self.tokens if self.tokens is not None else pulumi.Output.secret({})
 
 
-Runs = Callable[[Parts], pulumi.Input[bool]]
-"""Returns whether what an output names runs as declared."""
+class Subject(NamedTuple):
+    """What an output names: whether it runs as declared, and the name of the resource that may remove parts of it."""
 
-_SERVERS_RUN: Runs = attrgetter("evidence.servers")
-_CLIENTS_RUN: Runs = attrgetter("evidence.clients")
-_TOKENS_EXIST: Runs = attrgetter("evidence.tokens")
-
-
-def _public(description: str, value: Callable[[Parts], object], runs: Runs = lambda _: True) -> Mapping[str, Any]:
-    return {"description": description, "secret": False, "value": value, "runs": runs}
+    runs: Callable[[Parts], pulumi.Input[bool]] = lambda _: True
+    remover: Callable[[Naming], str] = lambda _: ""
 
 
-def _secret(description: str, value: Callable[[Parts], object], runs: Runs = lambda _: True) -> Mapping[str, Any]:
-    return {**_public(description, value, runs), "secret": True}
+_NOTHING = Subject()
+_SERVERS = Subject(lambda parts: parts.evidence.servers, lambda naming: naming.name)
+_CLIENTS = Subject(lambda parts: parts.evidence.clients, lambda naming: naming.clients)
+_TOKENS = Subject(lambda parts: parts.evidence.tokens, lambda naming: naming.acl)
+
+
+def _public(description: str, value: Callable[[Parts], object], subject: Subject = _NOTHING) -> Mapping[str, Any]:
+    return {"description": description, "secret": False, "value": value, "subject": subject}
+
+
+def _secret(description: str, value: Callable[[Parts], object], subject: Subject = _NOTHING) -> Mapping[str, Any]:
+    return {**_public(description, value, subject), "secret": True}
 
 
 def _servers(parts: Parts) -> list[str]:
@@ -140,12 +144,10 @@ class Outputs:
     domain: str = field(
         metadata=_public("The DNS domain that Consul serves.", lambda parts: parts.cluster.settings.domain)
     )
-    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image, _SERVERS_RUN))
-    server_hosts: list[str] = field(
-        metadata=_public("The servers' DNS names inside Kubernetes.", _servers, _SERVERS_RUN)
-    )
+    image: str = field(metadata=_public("The Consul image.", lambda parts: parts.cluster.settings.image, _SERVERS))
+    server_hosts: list[str] = field(metadata=_public("The servers' DNS names inside Kubernetes.", _servers, _SERVERS))
     client_hosts: list[str] = field(
-        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients, _CLIENTS_RUN)
+        metadata=_public("The clients' DNS names inside Kubernetes; none with a DaemonSet.", _clients, _CLIENTS)
     )
     https_address: str = field(
         metadata=_public(
@@ -159,7 +161,7 @@ class Outputs:
             "caller keeps its client while that is ready. With a DaemonSet it is `consul-client`, and the client on "
             "the caller's node answers.",
             _client_api,
-            _CLIENTS_RUN,
+            _CLIENTS,
         )
     )
     dns_address: pulumi.Output[str] = field(
@@ -195,7 +197,7 @@ class Outputs:
         metadata=_public(
             "The ConfigMap with `server.json` and `client.json`.",
             lambda parts: parts.files.config.metadata.name,
-            lambda parts: parts.evidence.config,
+            Subject(lambda parts: parts.evidence.config),
         )
     )
     gossip_key: pulumi.Output[str] = field(
@@ -203,33 +205,33 @@ class Outputs:
     )
     management_token: pulumi.Output[str | None] = field(
         metadata=_secret(
-            "The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT), _TOKENS_EXIST
+            "The token that may do everything; null without ACLs.", lambda parts: parts.token(MANAGEMENT), _TOKENS
         )
     )
     metrics_token: pulumi.Output[str | None] = field(
         metadata=_secret(
             "The token that may read the agents' metrics; null without ACLs.",
             lambda parts: parts.token(METRICS),
-            _TOKENS_EXIST,
+            _TOKENS,
         )
     )
     service_tokens: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
             "The token of each service in the setting `serviceTokens`, by the service's name.",
             Parts.service_tokens,
-            _TOKENS_EXIST,
+            _TOKENS,
         )
     )
     access_tokens: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
-            "The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens, _TOKENS_EXIST
+            "The token of each entry of the setting `accessTokens`, by its name.", Parts.access_tokens, _TOKENS
         )
     )
     outside_agents: pulumi.Output[dict[str, str]] = field(
         metadata=_secret(
             "The configuration file of each agent in the setting `outsideAgents`, by the agent's name.",
             Parts.outside_agents,
-            _TOKENS_EXIST,
+            _TOKENS,
         )
     )
     snapshot_password: pulumi.Output[str] = field(
@@ -242,7 +244,7 @@ class Outputs:
         metadata=_public(
             "The URL of the UI through the Ingress; null without an Ingress, so always in production.",
             lambda parts: parts.cluster.settings.ui_url,
-            lambda parts: parts.routed,
+            Subject(lambda parts: parts.routed),
         )
     )
 
@@ -263,13 +265,14 @@ def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOu
         return {**declared}
     values: dict[str, Any] = {}
     for each, spec in zip(fields(Outputs), output_specs(), strict=True):
-        runs = each.metadata["runs"](parts)
+        subject: Subject = each.metadata["subject"]
+        runs, remover = subject.runs(parts), subject.remover(parts.cluster.naming)
         absent = None if spec.nullable else _EMPTY.get(spec.type, DECLARED)
         # The last value may contain the last value of a secret setting.
         secret = spec.secret or bool(
             parts.cluster.settings.secrets or parts.cluster.update.last_record.get(SECRET_KEYS)
         )
-        candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, absent, secret)
+        candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, remover, absent, secret)
         values[each.name] = running.value(candidate)
     return values
 

@@ -94,7 +94,7 @@ class Foundation:
 
 @dataclass(frozen=True)
 class Checked:
-    """The pre-flight check. A resource with `opts` waits for it. `failure` watches those that come after it."""
+    """The pre-flight check. A resource with `opts` waits for it. `failure` watches the later Jobs and agents."""
 
     job: Job
     guard: ServersGuard
@@ -161,18 +161,17 @@ def check_servers(base: Foundation, failure: Failure, steps: Steps) -> Checked:
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(job, *create_tracing_check(cluster, steps.next()))
-    return Checked(job, guard, failure, failure.watched(steps.next()))
+    return Checked(job, guard, failure, steps.next())
 
 
 def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
     """Give the agents their tokens and files. Running servers first create new tokens, and save a snapshot."""
     cluster, prepares = base.cluster, base.cluster.update.prepares
-    acl_jobs = create_acl_job(cluster, base.files, base.acl, checked.job, [], checked.opts) if prepares else []
+    watched = checked.failure.watched
+    acl_jobs = create_acl_job(cluster, base.files, base.acl, checked.job, [], watched(checked.opts)) if prepares else []
     steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
     opts = steps.next()
-    saved = (
-        create_snapshot_job(cluster, base.files, base.snapshots, [], checked.failure.watched(opts)) if prepares else []
-    )
+    saved = create_snapshot_job(cluster, base.files, base.snapshots, [], watched(opts)) if prepares else []
     start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
     return Prepared(
@@ -188,7 +187,9 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
     servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
     steps.done(servers)
-    acl_jobs = prepared.acl_jobs or create_acl_job(cluster, files, base.acl, checked.job, [servers], checked.opts)
+    acl_jobs = prepared.acl_jobs or create_acl_job(
+        cluster, files, base.acl, checked.job, [servers], watched(checked.opts)
+    )
     clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
     evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)

@@ -17,12 +17,14 @@ DECLARED = object()
 class Candidate(NamedTuple):
     """The declared value of an output, and whether it runs.
 
-    `absent` is the value while nothing has run. `secret` is whether the last value is a secret.
+    `remover` is the name of the resource that removes what the output no longer lists. `absent` is the value while
+    nothing has run. `secret` is whether the last value is a secret.
     """
 
     name: str
     declared: pulumi.Output[Any]
     runs: pulumi.Input[bool]
+    remover: str
     absent: Any
     secret: bool
 
@@ -57,7 +59,7 @@ class RunningOutputs:
         last = self._last.get(output.name, output.absent)
         if last is DECLARED:
             last = declared
-        if self._failure.happened.is_set():
+        if self._failure.happened.is_set() and output.remover in self._failure.begun:
             last = without_removed(last, declared)
         value = pulumi.Output.secret(last) if output.secret else last
         if declared is not None and last == declared:

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from typing import Any
 
 import pulumi
-from pulumi.runtime.stack import wait_for_rpcs
+from pulumi.runtime.settings import _get_rpc_manager  # pyright: ignore[reportPrivateUsage]
 
-from consul_cluster.engine.hooks import hooked, unique_hook_name
+from consul_cluster.engine.hooks import hooked, resource_hook, unique_hook_name
 
 # The SDK sends the stack's outputs in some milliseconds, and does not say when it has.
 _SENDING_SECONDS = 2
@@ -17,13 +17,20 @@ class Failure:
     """The failure of a resource, announced while the engine still accepts the stack's outputs."""
 
     def __init__(self, name: str) -> None:
-        """Prepare the hook; `name` is the component's name."""
+        """Prepare the hooks; `name` is the component's name."""
         self.happened = asyncio.Event()
-        self._hook = pulumi.ErrorHook(unique_hook_name(f"{name}-failure"), self._announce)
+        self.begun = set[str]()
+        """The names of the watched resources that this update has begun to change."""
+        begin = resource_hook(f"{name}-begins", self._begin)
+        error = pulumi.ErrorHook(unique_hook_name(f"{name}-failure"), self._announce)
+        self._hooks = pulumi.ResourceHookBinding(before_create=[begin], before_update=[begin], on_error=[error])
 
     def watched(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of a resource whose failure to become ready is announced."""
-        return hooked(opts, pulumi.ResourceHookBinding(on_error=[self._hook]))
+        return hooked(opts, self._hooks)
+
+    async def _begin(self, args: pulumi.ResourceHookArgs) -> None:
+        self.begun.add(args.name)
 
     async def _announce(self, _args: pulumi.ErrorHookArgs) -> bool:
         self.happened.set()
@@ -41,7 +48,7 @@ def fail_with_children(component: pulumi.Resource, message: str) -> pulumi.Outpu
 
     async def check() -> None:
         if any(await asyncio.gather(*map(has_failed, _custom_resources(component)))):
-            await wait_for_rpcs(await_all_outstanding_tasks=False)
+            await _other_requests()
             raise pulumi.RunError(message)
 
     checked: Any = check()
@@ -64,6 +71,13 @@ async def has_failed(resource: pulumi.Resource) -> bool:
         raise
     except Exception:
         return True
+
+
+async def _other_requests() -> None:
+    """Wait for the program's requests to the engine. The SDK's function for this must not run twice at a time."""
+    manager: Any = _get_rpc_manager()
+    while pending := [each for each in manager.rpcs if not each.done()]:
+        await asyncio.wait(pending)
 
 
 def _custom_resources(parent: pulumi.Resource) -> Iterator[pulumi.Resource]:

@@ -29,12 +29,13 @@ def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, con
     agents, outputs = consul.uids(), stack.outputs()
     with writes(stack, consul):
         bad = changed | {"serverConfig": crashing(2)}
-        with stack.configured(bad), hurried(stack, 45), nothing_lost(stack, consul):
+        with stack.configured(bad), hurried(stack, 35), nothing_lost(stack, consul):
             assert "timed out waiting to be Ready" in failed_update(stack, way)
+        assert {name for name, value in stack.outputs().items() if value != outputs[name]} <= {"configMapName"}
         assert replaced(consul, agents) == {"consul-2"}
         assert consul.restarts()["consul-2"]
         stack.up()
-    assert [name for name, value in stack.outputs().items() if value != outputs[name]] == ["configMapName"]
+    check_outputs(stack, consul)
 
 
 def test_the_clients_get_no_less_memory_than_they_need(stack, consul):
