@@ -106,9 +106,10 @@ def hurried(stack: Stack, seconds: int) -> Generator[None]:
 
 
 def crashing(after_seconds: int, *, once: bool = False) -> dict:
-    """Return Consul's configuration for an agent that ends so long after it has first read the catalog."""
+    """Return Consul's configuration for an agent that ends so long after its start, or a second later."""
     stop = f"{'mkdir /tmp/crashed && ' if once else ''}sleep {after_seconds} && kill $PPID"
-    return {"watches": [{"type": "services", "token": "anonymous", "args": ["sh", "-c", stop]}]}
+    check = {"name": "crash", "args": ["sh", "-c", stop], "interval": "1s", "timeout": "90s", "token": "anonymous"}
+    return {"enable_local_script_checks": True, "checks": [check]}
 
 
 @contextmanager

@@ -28,7 +28,7 @@ def replaced(consul, before):
 def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, consul, changed, way):
     agents, outputs = consul.uids(), stack.outputs()
     with writes(stack, consul):
-        bad = changed | {"serverConfig": crashing(2)}
+        bad = changed | {"serverConfig": crashing(3)}
         with stack.configured(bad), hurried(stack, 35), nothing_lost(stack, consul):
             assert "timed out waiting to be Ready" in failed_update(stack, way)
         assert {name for name, value in stack.outputs().items() if value != outputs[name]} <= {"configMapName"}

@@ -4,11 +4,14 @@
 # With a new pod template, it must also vote for some time without a crash: docs/adr/0054-watch-new-agents.md.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
 #   VOTER_FILE, FORMED_FILE  the first is created when the server votes, for start_server.sh; the second exists if the cluster was healthy
-#   CONSUL_POD_REVISION  the hash of the pod's template
+#   CONSUL_POD_REVISION, TMPDIR  the hash of the pod's template, and a directory that lasts as long as the pod
 #   $1  for how many seconds a server with a new pod template must vote
 #   $2  optional: the file with the number of servers, if only the first server of a rolling update must
 set -u
 . library.sh
+
+# For how many seconds after the watch a crash still counts.
+AFTER_WATCH=25
 
 # `gets_log CONFIGURATION`: this server must have reached the index that autopilot has last seen at the leader.
 # Raft does not store the commit index, and heartbeats do not contain it: heartbeat in hashicorp/raft's replication.go. fsm_pending counts
@@ -43,13 +46,24 @@ has_voted_for() {
     [ $(($(now) - $(cat "$VOTING_SINCE"))) -ge "$1" ]
 }
 
+# `refuse_crash [SECONDS]`: fail if the agent has crashed; with SECONDS, only if it did so soon after the pod's first start.
+refuse_crash() {
+    has_crashed || return 0
+    [ "${1-}" ] && [ $(($(sed -n 2p "$STARTS") - $(head -n 1 "$STARTS"))) -gt "$1" ] ||
+        fail "This server has crashed with a new pod template. Take the change back, or delete the pod."
+}
+
 # `is_proven SECONDS [FILE]`: the volume keeps the hash of the last template that has passed, so other restarts take no longer.
 is_proven() {
-    local proven="${VOTER_FILE%/*}/proven-template"
-    [ "$(cat "$proven" 2>/dev/null)" != "$CONSUL_POD_REVISION" ] || return 0
+    local proven="${VOTER_FILE%/*}/proven-template" rolled_out="${TMPDIR:-/tmp}/rolled-out"
+    if [ "$(cat "$proven" 2>/dev/null)" = "$CONSUL_POD_REVISION" ]; then
+        # A crash just after the watch can still stop the rolling update at the next server.
+        [ ! -e "$rolled_out" ] || refuse_crash $(($1 + AFTER_WATCH))
+        return
+    fi
     if is_watched "${2-}"; then
         # A server with a new disk is in no rolling update, so it may try again.
-        [ ! -e "$proven" ] || ! has_crashed || fail "This server has crashed with a new pod template. Take the change back, or delete the pod."
+        [ ! -e "$proven" ] || { refuse_crash; touch "$rolled_out"; }
         has_voted_for "$1" || return
     fi
     # The disk may be full.

@@ -63,6 +63,15 @@ def test_a_crash_with_a_new_template_stops_the_rolling_update(tmp_path: Path, ne
     assert has_started(tmp_path, "0") is new_disk
 
 
+@pytest.mark.parametrize(("crashed_after", "started"), [(25, False), (26, True)])
+def test_a_crash_just_after_the_watch_counts_too(tmp_path: Path, crashed_after: int, started: bool) -> None:
+    (tmp_path / "formed").touch()
+    (tmp_path / "proven-template").write_text("old\n")
+    assert has_started(tmp_path, "0")
+    (tmp_path / "starts").write_text(f"100\n{100 + crashed_after}\n")
+    assert has_started(tmp_path, "0") is started
+
+
 def test_a_new_cluster_is_not_watched(tmp_path: Path) -> None:
     assert has_started(tmp_path, "60")
     (tmp_path / "formed").touch()
