@@ -106,10 +106,10 @@ def hurried(stack: Stack, seconds: int) -> Generator[None]:
 
 
 def crashing(after_seconds: int, *, once: bool = False) -> dict:
-    """Return Consul's configuration for an agent that ends so long after its start, or a second later."""
+    """Return Consul's configuration for an agent that ends so long after its start."""
     stop = f"{'mkdir /tmp/crashed && ' if once else ''}sleep {after_seconds} && kill $PPID"
-    check = {"name": "crash", "args": ["sh", "-c", stop], "interval": "1s", "timeout": "90s", "token": "anonymous"}
-    return {"enable_local_script_checks": True, "checks": [check]}
+    # An agent lists its events without a leader, so the handler runs at once.
+    return {"watches": [{"type": "event", "token": "anonymous", "args": ["sh", "-c", stop]}]}
 
 
 @contextmanager

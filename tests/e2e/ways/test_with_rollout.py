@@ -28,7 +28,7 @@ def replaced(consul, before):
 def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, consul, changed, way):
     agents, outputs = consul.uids(), stack.outputs()
     with writes(stack, consul):
-        bad = changed | {"serverConfig": crashing(3)}
+        bad = changed | {"serverConfig": crashing(4)}
         with stack.configured(bad), hurried(stack, 35), nothing_lost(stack, consul):
             assert "timed out waiting to be Ready" in failed_update(stack, way)
         assert {name for name, value in stack.outputs().items() if value != outputs[name]} <= {"configMapName"}
@@ -55,7 +55,7 @@ def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul
 
 
 def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
-    with stack.configured(stack.settings | {"clientConfig": crashing(1, once=True)}), nothing_lost(stack, consul):
+    with stack.configured(stack.settings | {"clientConfig": crashing(2, once=True)}), nothing_lost(stack, consul):
         assert "consul-client-0 has crashed" in failed_update(stack, "--continue-on-error")
     stack.up()
     # A crash between two updates is not theirs.
