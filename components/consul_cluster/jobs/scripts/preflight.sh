@@ -93,10 +93,17 @@ unready_servers() {
           (.[] | select(.name == "unknown" and .votes) | "The leader knows no name of the \(role) \(.id)")'
 }
 
-# `restarts_first UNREADY`: succeed if only the last declared server is not ready, its pod runs no agent, and the number of servers
-# stays the same. A rolling update begins with this server and waits for its vote, so the update may repair it.
+# `restarts_first UNREADY`: succeed if only the last declared server is not ready, its pod runs no agent or has had a crash, and the
+# number of servers stays the same. A rolling update begins with this server and waits for its vote, so the update may repair it.
 restarts_first() {
-    case $1 in "${SERVERS##* } is not "*"asked itself: down)") ;; *) return 1 ;; esac
+    local last="${SERVERS##* }"
+    case $1 in
+    "$last is not "*"asked itself: down)") ;;
+    "$last is not "*"asked itself: member)")
+        holds "$(request "$(url_of "$last")/v1/agent/self" --max-time 3 2>/dev/null)" '.Meta | has("restarted")' || return
+        ;;
+    *) return 1 ;;
+    esac
     [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$(server_count)" ]
 }
 
