@@ -1,6 +1,6 @@
 """Run the pre-flight check's script with a fake `consul` and `curl`, and a clock that takes no time."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
 from pathlib import Path
 
 from consul_cluster.jobs import SCRIPTS
@@ -33,22 +33,25 @@ def preflight(
     returns: Collection[int] = (),
     silent: int = 0,
     crashing: Collection[int] = (),
+    without_log: Mapping[int, str] | None = None,
 ) -> tuple[int, str, list[str]]:
     """Run the script on a cluster of `before` servers of which `after` stay.
 
     `unseen` servers are dead too, but autopilot does not know it yet. `quorum` is autopilot's MinQuorum. After each
     leave, autopilot takes all servers for unhealthy in `doubts` answers. `started` is when the leader's process
     started. Servers that have left vote again at autopilot's next reconciliations: at each one a server of `returns`.
-    For `silent` seconds, DNS does not answer. The pods of `crashing` servers, which are dead, exist.
+    For `silent` seconds, DNS does not answer. The pods of `crashing` servers, which are dead, exist. The
+    servers `without_log` answer, but are unhealthy; the value is the key in the metadata of their nodes.
 
     Return the exit code, the output, and the calls that change the cluster. A server that leaves is a non-voter
     afterwards.
     """
+    without_log = without_log or {}
     raft = range(before) if voters is None else voters
     for server in raft:
         status = "leader" if server == leader else "voter"
         (folder / f"server-{server}").write_text(
-            autopilot_server(server, status, healthy=server not in dead, since=started)
+            autopilot_server(server, status, healthy=server not in (*dead, *without_log), since=started)
         )
     gone = "|".join(f"consul-{server}" for server in (*dead, *unseen)) or "none"
     resolves = f"[ $(wc -l < {folder}/ticks) -gt {silent} ]" if silent else ":"
@@ -81,6 +84,9 @@ esac
     )
     doubted = f"""if [ -s {folder}/doubts ]; then sed -i 1d {folder}/doubts; sed 's/true/false/'; else cat; fi"""
     answers = {
+        **{
+            f"*-{server}.*/agent/self": f"""echo '{{"Meta": {{"{key}": ""}}}}'""" for server, key in without_log.items()
+        },
         "*/status/peers": """echo '["10.96.0.1:8300"]'""",
         "*/autopilot/configuration?stale": f"""echo '{{"MinQuorum": {before if quorum is None else quorum}}}'""",
         "*/autopilot/state": autopilot_state(f"cat {folder}/server-* | {doubted}"),

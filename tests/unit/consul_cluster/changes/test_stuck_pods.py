@@ -86,6 +86,22 @@ def test_a_pod_is_deleted_when_kubernetes_has_the_new_template(monkeypatch, warn
     assert warnings == []
 
 
+@pytest.mark.parametrize(("name", "looks"), [("consul-2", 1), ("consul-1", 2)])
+def test_a_watched_server_may_finish_unless_it_is_the_first(monkeypatch, warnings, name, looks) -> None:
+    watched = pod(name, started=(False,))
+    watched["status"]["containerStatuses"][0]["state"] = {"running": {}}
+    answers, calls = [pod(name, started=(True,)), watched], []
+
+    def kubectl(_self, _option, _namespace, verb, kind="", *_arguments, stdin=""):
+        calls.append(kind if verb == "get" else verb)
+        live = stateful_set() | {"spec": {"replicas": 3}}
+        return json.dumps({"items": [answers.pop()]} if kind == "pods" else live)
+
+    monkeypatch.setattr(Kubectl, "run", kubectl)
+    asyncio.run(delete_stuck_pods(METADATA, 2, pulumi.ResourceOptions(), 60))
+    assert (calls.count("pods"), "delete" in calls) == (looks, looks == 1)
+
+
 def test_nothing_is_deleted_in_another_cluster(monkeypatch, warnings) -> None:
     assert deleted(monkeypatch, stateful_set(uid="theirs")) == []
     assert "another Kubernetes cluster" in warnings[0]

@@ -41,6 +41,11 @@ def test_a_crashing_member_blocks_its_repair_only_if_the_gossip_keys_change(tmp_
     assert preflight(tmp_path, dead=[2], crashing=[2])[0] == code
 
 
+@pytest.mark.parametrize(("server", "key", "code"), [(2, "restarted", 0), (2, "other", 1), (1, "restarted", 1)])
+def test_the_last_server_may_run_without_a_vote_after_a_crash(tmp_path, server, key, code):
+    assert preflight(tmp_path, without_log={server: key})[0] == code
+
+
 def test_a_whole_cluster_may_be_updated(tmp_path: Path) -> None:
     code, said, calls = preflight(tmp_path)
     assert (code, calls) == (0, [])
