@@ -1,5 +1,6 @@
 """A caller without a token gets nothing from any route, and the token of a dead pod ends."""
 
+import json
 from collections.abc import Iterator
 
 import pytest
@@ -9,6 +10,8 @@ from tests.support.consul import Consul, wait_for
 from tests.support.mesh import no_call_fails
 from tests.support.pods import IDLE, pod, running
 from tests.support.routes import REPEATED, STREAMS, Call, answers, calls
+
+CLIENT = "consul-client-0"
 
 # What docs/security.md allows without a token.
 PUBLIC = {
@@ -23,16 +26,22 @@ PUBLIC = {
 
 @pytest.fixture(scope="module")
 def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
-    """Yield the names of things that exist, among them a proxy whose certificate its client has."""
-    proxy, *_ = instances(consul, "store-sidecar-proxy")
+    """Yield the names of things that exist, among them a proxy at a client. The mesh's own are at no client."""
+
+    def at_client(path: str, *options: str) -> None:
+        curl = ("curl", "--silent", "--fail", "--header", "@-", "--request", "PUT", *options)
+        consul.run(CLIENT, *curl, f"127.0.0.1:8500/v1/agent/service/{path}", stdin=f"X-Consul-Token: {consul.token}")
+
+    service = {"Name": "private", "Port": 80, "Check": {"TTL": "10m"}, "Connect": {"SidecarService": {}}}
+    at_client("register", "--data", json.dumps(service))
     token, *_ = tokens_of(consul, "store")
     session = consul.api("session/create", "--request", "PUT")["ID"]
     consul.api("kv/private", "--request", "PUT", "--data", "value")
     yield {
         "service": "store",
-        "node": proxy["Node"]["Node"],
-        "proxy": proxy["Service"]["ID"],
-        "check": proxy["Service"]["Proxy"]["DestinationServiceID"] + ":sidecar",
+        "node": CLIENT,
+        "proxy": "private-sidecar-proxy",
+        "check": "service:private",
         "method": token["AuthMethod"],
         "accessor": token["AccessorID"],
         "policy": consul.api("acl/policy/name/consul-cluster-dns")["ID"],
@@ -40,6 +49,7 @@ def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
         "session": session,
         "key": "private",
     }
+    at_client("deregister/private")
     consul.api(f"session/destroy/{session}", "--request", "PUT")
     consul.api("kv/private", "--request", "DELETE")
 
