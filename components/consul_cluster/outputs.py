@@ -87,7 +87,8 @@ class Parts:
         return self.tokens if self.tokens is not None else pulumi.Output.secret({})
 
 
-class Subject(NamedTuple):
+@dataclass(frozen=True)
+class Subject:
     """What an output names: whether it runs as declared, and the name of the resource that may remove parts of it."""
 
     runs: Callable[[Parts], pulumi.Input[bool]] = lambda _: True

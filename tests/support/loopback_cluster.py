@@ -131,6 +131,7 @@ class LoopbackCluster:
             "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN, "agent": TOKEN}},
             "node_meta": {GENERATION_META: "1"},
             "performance": {"raft_multiplier": 1, "leave_drain_time": "100ms"},
+            "telemetry": {"prometheus_retention_time": "5m"},
             "leave_on_terminate": False,
             "disable_update_check": True,
             "log_level": "warn",
