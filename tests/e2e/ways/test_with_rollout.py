@@ -46,9 +46,9 @@ def test_the_clients_get_no_less_memory_than_they_need(stack, consul):
 
 def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul):
     # The ACL Job runs beside the clients, which never start.
-    bad = stack.settings | {"serviceTokens": ["shop"], "clientConfig": {"ports": {"serf_lan": 8500}}}
+    bad = stack.settings | {"serviceTokens": ["shop"], "clientConfig": crashing(0)}
     with stack.configured(bad), hurried(stack, 75), nothing_lost(stack, consul):
-        failed_update(stack, "--skip-preview")
+        assert "'consul-client' timed out waiting to be Ready" in failed_update(stack, "--skip-preview")
     assert [*stack.outputs()["serviceTokens"]] == ["shop"]
     stack.up()
     check_outputs(stack, consul)
