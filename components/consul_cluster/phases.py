@@ -174,9 +174,9 @@ def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
     saved = create_snapshot_job(cluster, base.files, base.snapshots, [], watched(opts)) if prepares else []
     start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
-    return Prepared(
-        acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], base.opts), opts
-    )
+    runs = cluster.update.healthy and cluster.update.running_servers
+    guarded = checked.guard.config(base.opts) if runs else base.opts
+    return Prepared(acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], guarded), opts)
 
 
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:

@@ -138,12 +138,17 @@ class ServersGuard:
         self._with_volumes = resource_hook(f"{name}-volumes", self._refuse_released, previews=True)
         self._not_deleted = resource_hook(f"{name}-deleted", _refuse_deleted, previews=True)
         self._before_update = resource_hook(f"{name}-servers", self._refuse, previews=True)
+        self._after_check = resource_hook(f"{name}-config", self._refuse_unchecked, previews=True)
         self._unblocked = resource_hook(f"{name}-stuck-pods", self._unblock)
 
     def check(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the pre-flight check's Job."""
         hooks = pulumi.ResourceHookBinding(before_create=[self._before_check])
         return hooked(opts, hooks)
+
+    def config(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+        """Return the options of the ConfigMap of running agents. A new one has another name, so it restarts them."""
+        return hooked(opts, pulumi.ResourceHookBinding(before_create=[self._after_check]))
 
     def servers(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the servers' StatefulSet, which must depend on the Job."""
@@ -160,6 +165,10 @@ class ServersGuard:
 
     async def _note_check(self, _args: pulumi.ResourceHookArgs) -> None:
         self._checked = True
+
+    async def _refuse_unchecked(self, args: pulumi.ResourceHookArgs) -> None:
+        if not self._checked:
+            raise RefusedError(unchecked(args.urn))
 
     async def _refuse_released(self, _args: pulumi.ResourceHookArgs) -> None:
         # In the preview of a new volume, the status is None.

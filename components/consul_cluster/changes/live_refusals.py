@@ -74,15 +74,15 @@ def misleading_alias(name: str) -> str:
     )
 
 
-def unchecked(servers_urn: str) -> str:
-    """Return the message for an update of the servers' StatefulSet (URN) without a pre-flight check."""
-    start, _, name = servers_urn.rpartition("::")
+def unchecked(urn: str) -> str:
+    """Return the message for an update of the servers' StatefulSet or ConfigMap without a pre-flight check."""
+    start, _, name = urn.rpartition("::")
     job = f"{start.rpartition('kubernetes:')[0]}kubernetes:batch/v1:Job::{name}-preflight"
     return (
         "This update would restart or remove servers, but the last pre-flight check belongs to an earlier update: that "
         "update was interrupted, or the servers' StatefulSet was changed, or the agents' ConfigMap deleted, by other "
-        "means. If `kubectl rollout restart` is running, wait for its end. If the update is still refused, run the "
-        "check again: "
+        "means. Use no --target or --exclude. If `kubectl rollout restart` is running, wait for its end. If the update "
+        "is still refused, run the check again: "
         f"pulumi up --replace '{job}'"
     )
 

@@ -69,9 +69,11 @@ def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
 @pytest.mark.parametrize(
     ("flag", "reason"),
     [
-        ("--target=**ConfigMap::consul", "the StatefulSet consul is left out"),
+        ("--target=**ConfigMap::consul", "the last pre-flight check belongs to an earlier update"),
         ("--exclude=**Job::consul-preflight", "the last pre-flight check belongs to an earlier update"),
+        ("--exclude=**StatefulSet::consul*", "the StatefulSet consul is left out"),
     ],
+    ids=["only the ConfigMap", "without the pre-flight check", "without the agents"],
 )
 def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason):
     agents = consul.uids()
