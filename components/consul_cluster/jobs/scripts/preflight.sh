@@ -135,15 +135,38 @@ unready_keys() {
     done
 }
 
-# Print what `key_counts` prints. Members answer by UDP, so do not try again if that is closed.
-key_counts_or_refuse() { key_counts || { ! udp_is_closed || return "$REFUSED"; return 1; }; }
+# Print the name and the address of each client in Kubernetes that gossip takes for alive.
+living_clients() {
+    ask agent/members --arg prefix "${CLIENT_SERVICE%%.*}-" '.[] | select(.Status == 1 and (.Name | startswith($prefix))) | "\(.Name) \(.Addr)"'
+}
+
+# Succeed if the pod of such a client refuses connections (7): a client that crashes again and again stays a member that never answers.
+client_is_down() {
+    local address
+    for address in $(living_clients 2>/dev/null | cut -d ' ' -f 2); do
+        curl --silent --noproxy '*' --max-time 1 --output /dev/null "http://$(bracketed "$address"):$HTTPS_PORT/"
+        [ $? != 7 ] || return 0
+    done
+    return 1
+}
+
+# Print what `key_counts` prints; nothing if the keys stay and a client is down, because the update may be its repair. Members answer by
+# UDP, so do not try again if that is closed.
+key_counts_or_refuse() {
+    local said
+    said=$(key_counts 2>&1) && { echo "$said"; return; }
+    [ "${CLIENT_SERVICE-}" ] && file_has_declared_keys && client_is_down && return
+    echo "$said"
+    ! udp_is_closed || return "$REFUSED"
+    return 1
+}
 
 check_keys() {
     local counts found
     if ! counts=$(retry "$TIMEOUT" "Not every member has told its gossip keys" key_counts_or_refuse); then
         [ "$ALLOW_DEGRADED" = true ] || exit 1
         echo "allowDegraded is true, so the update goes on."
-    elif found=$(unready_keys "$counts" | grep .); then
+    elif [ "$counts" ] && found=$(unready_keys "$counts" | grep .); then
         fail "The members are not ready for the gossip keys of the setting gossipKeys. Their keys have not changed." "$found" \
             "If gossipKeys has changed, set it back and run pulumi up. See docs/operations/rotate.md, Rotate the gossip key."
     fi
@@ -177,8 +200,7 @@ short_of_memory() {
 agents_short_of_memory() {
     local name address deadline=$(($(now) + TIMEOUT))
     for name in ${SERVER_MEMORY:+$SERVERS}; do short_of_memory "$name" serverResources "$SERVER_MEMORY" "$(url_of "$name")"; done
-    [ -z "${CLIENT_MEMORY-}" ] || ask agent/members --arg prefix "${CLIENT_SERVICE%%.*}-" \
-        '.[] | select(.Status == 1 and (.Name | startswith($prefix))) | "\(.Name) \(.Addr)"' |
+    [ -z "${CLIENT_MEMORY-}" ] || living_clients |
         while read -r name address && [ "$(now)" -lt "$deadline" ]; do
             short_of_memory "$name" clientResources "$CLIENT_MEMORY" "https://$name.$CLIENT_SERVICE:$HTTPS_PORT" \
                 --connect-to "::$(bracketed "$address"):"
