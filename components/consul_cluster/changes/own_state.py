@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import pulumi
 
+from consul_cluster.changes import mark
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import forgotten_alias
 from consul_cluster.changes.stack_state import objects_in, outputs_of, qualified_type
@@ -70,4 +71,5 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
             return result_of(exists(_CONFIG_MAP, f"{naming.namespace}/{config['metadata']['name']}", opts))
         except NoAnswerError:
             return True
-    return False
+    # This update may be creating the other cluster. One that was healthy has lost the ConfigMap in a refresh.
+    return bool(outputs_of(other, "pulumi:index:Stash", f"{naming.name}{mark.SUFFIX}"))
