@@ -182,8 +182,8 @@ class ServersGuard:
         _raise_all(refusals(servers, wanted, Running(restarts=rolled)))
         # The update would take back the annotation of a `kubectl rollout restart`, and so restart the servers again.
         restarted = was_restarted(await hook_value(args.old_outputs, "spec"))
-        if not self._checked and (rolled or restarted or after["replicas"] < before["replicas"]):
-            _raise_all([unchecked(args.urn)])
+        if rolled or restarted or after["replicas"] < before["replicas"]:
+            await self._refuse_unchecked(args)
 
     async def _unblock(self, args: pulumi.ResourceHookArgs) -> None:
         # Never true for a DaemonSet, which replaces such pods by itself.

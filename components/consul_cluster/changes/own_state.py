@@ -8,7 +8,7 @@ import pulumi
 from consul_cluster.changes import mark
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import forgotten_alias
-from consul_cluster.changes.stack_state import objects_in, outputs_of, qualified_type
+from consul_cluster.changes.stack_state import STASH_TYPE, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import result_of, value_of
@@ -51,7 +51,7 @@ def own_state(naming: Naming, state: State, opts: pulumi.ResourceOptions) -> Own
 
 def clusters_named(name: str, state: State) -> Iterator[tuple[str, State]]:
     """Yield the qualified type and the resources of each cluster of this name that has a record. Pure."""
-    for record in outputs_of(state, "pulumi:index:Stash", name):
+    for record in outputs_of(state, STASH_TYPE, name):
         type_ = qualified_type(record).rpartition("$")[0]
         yield type_, {urn: each for urn, each in state.items() if f"{qualified_type(urn)}$".startswith(f"{type_}$")}
 
@@ -62,7 +62,7 @@ def _is_component(urn: str, type_: str, naming: Naming) -> bool:
 
 def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions) -> bool:
     """Return whether another cluster of the state has this namespace, and may be in the same Kubernetes cluster."""
-    (record,) = outputs_of(other, "pulumi:index:Stash", naming.name).values()
+    (record,) = outputs_of(other, STASH_TYPE, naming.name).values()
     if record["input"]["namespace"] != naming.namespace:
         return False
     # Pulumi generates the name of this ConfigMap, so no other Kubernetes cluster has it.
@@ -72,4 +72,4 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
         except NoAnswerError:
             return True
     # This update may be creating the other cluster. One that was healthy has lost the ConfigMap in a refresh.
-    return bool(outputs_of(other, "pulumi:index:Stash", f"{naming.name}{mark.SUFFIX}"))
+    return bool(outputs_of(other, STASH_TYPE, f"{naming.name}{mark.SUFFIX}"))

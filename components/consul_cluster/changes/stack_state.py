@@ -7,6 +7,8 @@ from typing import Any
 from consul_cluster.engine.stack import State
 from consul_cluster.identity import COMPONENT_TYPE
 
+STASH_TYPE = "pulumi:index:Stash"
+
 OUTPUTS_TYPE = f"{COMPONENT_TYPE}Outputs"
 """The type of the child that has a copy of the component's outputs."""
 

@@ -11,7 +11,7 @@ from consul_cluster.changes import mark
 from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, server_settings
 from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
 from consul_cluster.changes.refusals import refusals
-from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of, qualified_type
+from consul_cluster.changes.stack_state import STASH_TYPE, advertised, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.stack import State, is_connected
 from consul_cluster.identity import REVISION_ANNOTATION
 from consul_cluster.naming import Naming
@@ -201,7 +201,7 @@ def _recorded(name: str, state: State) -> tuple[Mapping[str, Any], Mapping[str, 
 
     The record is empty before the first update. The second value is empty if the cluster was never healthy.
     """
-    records = {urn: outputs["input"] for urn, outputs in outputs_of(state, "pulumi:index:Stash", name).items()}
+    records = {urn: outputs["input"] for urn, outputs in outputs_of(state, STASH_TYPE, name).items()}
     if not records:
         return {}, {}
     urn, before = records.popitem()

@@ -33,8 +33,7 @@ def pod_state(pod: Mapping[str, Any] | None) -> str:
             said = waiting.get("message")
             if waiting["reason"] == "CrashLoopBackOff":
                 # The last line of the log has the cause; Kubernetes' message has only the delay.
-                ended = container.get("lastState", {}).get("terminated", {}).get("message", "")
-                said = ended.strip().rpartition("\n")[2] or said
+                said = _last_log_line(container.get("lastState", {}).get("terminated", {})) or said
             sidecar = container["name"] if container["name"] != AGENT else ""
             return ": ".join(filter(None, (sidecar, waiting["reason"], said)))
     ready = conditions.get("Ready", {}).get("status") == "True"
@@ -53,9 +52,13 @@ def crash(pod: Mapping[str, Any]) -> str:
     for container in pod["status"].get("containerStatuses", ()):
         ended = container["state"].get("terminated") or container.get("lastState", {}).get("terminated")
         if container["name"] == AGENT and ended and not container["ready"] and pod_state(pod) != ENDING:
-            said = ended.get("message", "").strip().rpartition("\n")[2] or "nothing"
+            said = _last_log_line(ended) or "nothing"
             return f"Crash: the agent has ended with {ended['reason']}, exit code {ended['exitCode']}. It said: {said}"
     return ""
+
+
+def _last_log_line(terminated: Mapping[str, Any]) -> str:
+    return terminated.get("message", "").strip().rpartition("\n")[2]
 
 
 def with_remedy(refusal: str) -> str:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from consul_cluster.changes import mark
+from consul_cluster.changes.stack_state import STASH_TYPE
 from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.naming import Naming
 from consul_cluster.operations.terminal import OperationError, run
@@ -19,8 +20,6 @@ from consul_cluster.trust.given_ca import given_cas
 
 # The CAs that the program makes are the only resources of this type in a ConsulCluster.
 _CA_TYPE = "tls:index/selfSignedCert:SelfSignedCert"
-
-STASH_TYPE = "pulumi:index:Stash"
 
 _JOB_TYPE = "kubernetes:batch/v1:Job"
 _DEPLOYMENT_TYPE = "kubernetes:apps/v1:Deployment"

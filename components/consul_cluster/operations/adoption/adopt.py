@@ -11,7 +11,7 @@ from typing import Any
 import typer
 
 from consul_cluster.changes import mark
-from consul_cluster.changes.stack_state import OUTPUTS_TYPE
+from consul_cluster.changes.stack_state import OUTPUTS_TYPE, STASH_TYPE
 from consul_cluster.changes.update import ADOPTS
 from consul_cluster.consul.agent_config import RELOAD_MINUTES
 from consul_cluster.identity import COMPONENT_TYPE
@@ -19,7 +19,7 @@ from consul_cluster.operations.adoption import live_values
 from consul_cluster.operations.adoption.existing_objects import Resource, existing, has_generated_name
 from consul_cluster.operations.adoption.live_values import Object
 from consul_cluster.operations.adoption.lost_ca import declare_new_ca, trust_new_ca
-from consul_cluster.operations.recorded_clusters import STASH_TYPE, RecordedCluster, clusters, export, resources_of
+from consul_cluster.operations.recorded_clusters import RecordedCluster, clusters, export, resources_of
 from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run, run_in_terminal
