@@ -34,6 +34,9 @@ _LATEST_FAULT_SECONDS = 60
 # Kubernetes waits up to 5 minutes before it starts a container again that has ended several times.
 _RECOVERY_SECONDS = 400
 
+# Until the local Kubernetes has restarted a container, and reports it.
+_RESTART_SECONDS = 15
+
 Change = Callable[[Stack, Load], object]
 
 
@@ -85,10 +88,20 @@ def managed(stack: Stack) -> Consul:
 
 
 def strike(cluster: LocalKubernetes, stack: Stack, fault: Fault, seconds: float) -> None:
-    """Cause a fault after some seconds, at the server that leads then."""
+    """Cause a fault after some seconds, at the server that leads then.
+
+    The change cannot tell a killed agent of its own from one that it has broken. As docs/operations/upgrade.md says,
+    such a pod is deleted. The older pods must recover by themselves.
+    """
+    consul = Consul(stack.kubeconfig, E2E_NAMESPACE)
+    before = consul.uids()
     time.sleep(seconds)
     # While an update writes the state, the outputs cannot always be read.
     fault.cause(wait_for("leader", lambda: Scene.now(cluster, stack, managed(stack))))
+    time.sleep(_RESTART_SECONDS)
+    for agent, restarts in consul.restarts().items():
+        if restarts and consul.uids().get(agent) != before.get(agent):
+            consul.kubectl("delete", "pod", agent, "--ignore-not-found", timeout=_RECOVERY_SECONDS)
 
 
 def recovered(stack: Stack) -> bool:

@@ -65,7 +65,7 @@ def test_a_stack_of_format_5_keeps_its_passphrase_and_its_volumes(cluster, tmp_p
     clone.pulumi("up", "--yes", "--skip-preview", f"--cwd={old}")
     consul = clone.consul()
     consul.consul("kv", "put", "kept", "yes")
-    before = consul.uids(), consul.lasting_objects()
+    before = consul.lasting_objects()
 
     # A new stack would choose otherwise.
     consul.kubectl("label", "node", "node-1", "consul-cluster/local-disk-")
@@ -73,7 +73,7 @@ def test_a_stack_of_format_5_keeps_its_passphrase_and_its_volumes(cluster, tmp_p
     recipe = [f"{PROJECT_DIR}/.venv/bin/python", "-m", "tools.make", "--cluster=current", "--stack=dev"]
     recipe += [f"--state={state}", "--venv=.venv/bin", "--kind-name=none"]
     assert ON_NODES in clone.run(*recipe, "up")
-    assert (consul.uids(), consul.lasting_objects()) == before
+    assert consul.lasting_objects() == before
     assert consul.consul("kv", "get", "kept") == "yes\n"
     clone.run(*recipe, "down")
     assert clone.changed_lines() == []
