@@ -9,7 +9,7 @@ from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ConfigMap
 from pulumi_kubernetes.networking.v1 import Ingress
 
-from consul_cluster.agents.stateful_sets import AgentSpecs, revision
+from consul_cluster.agents.stateful_sets import AgentSpecs, annotated_revision
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.identity import REVISION_ANNOTATION
 
@@ -36,11 +36,11 @@ def gather_evidence(
     acl_jobs: Sequence[Job],
 ) -> Evidence:
     """Return what the outputs of the resources say."""
-    servers_spec = _has_spec(servers, revision(specs.servers))
+    servers_spec = _has_spec(servers, specs.servers)
     return Evidence(
         servers_spec=servers_spec,
         servers=_all(servers_spec, _is_ready(servers)),
-        clients=_all(_has_spec(clients, revision(specs.clients)), _is_ready(clients)),
+        clients=_all(_has_spec(clients, specs.clients), _is_ready(clients)),
         config=_mounts(servers, config),
         tokens=_all(*(_has_created(job, acl) for job in acl_jobs if acl)),
     )
@@ -82,10 +82,10 @@ def _mounts(agents: StatefulSet, config: ConfigMap) -> pulumi.Output[bool]:
     return pulumi.Output.all(config.metadata.name, names).apply(lambda known: known[0] in known[1])
 
 
-def _has_spec(agents: StatefulSet | DaemonSet, declared: pulumi.Output[str]) -> pulumi.Output[bool]:
+def _has_spec(agents: StatefulSet | DaemonSet, spec: Mapping[str, object]) -> pulumi.Output[bool]:
     """Compare the hash of the declared spec, because a transform may change the spec itself."""
     found = agents.metadata.apply(lambda metadata: (metadata.annotations or {}).get(REVISION_ANNOTATION))
-    return pulumi.Output.all(found, declared).apply(lambda known: known[0] == known[1])
+    return pulumi.Output.all(found, annotated_revision(spec)).apply(lambda known: known[0] == known[1])
 
 
 def _is_ready(agents: StatefulSet | DaemonSet) -> pulumi.Input[bool]:

@@ -135,6 +135,11 @@ def test_an_agent_that_this_change_has_started_must_not_have_crashed(cluster):
     assert (code, said.startswith("consul-client-0 has crashed, and started again")) == (1, True), said
     assert health(cluster, CHANGE_STARTED="2099-01-01T00:00:00Z") == HEALTHY
     assert health(cluster, ROLLOUT_SECONDS="0") == HEALTHY
+    # As in a pod that has run for years since its change.
+    cluster.kill("consul-client-0")
+    (cluster.folder / "consul-client-0" / "starts").write_text("1600000000\n")
+    cluster.start("consul-client-0")
+    assert health(cluster) == HEALTHY
     # As in a new pod.
     cluster.kill("consul-client-0")
     (cluster.folder / "consul-client-0" / "starts").unlink()

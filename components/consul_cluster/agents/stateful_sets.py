@@ -2,6 +2,7 @@
 
 import hashlib
 import math
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import NamedTuple, cast
 
@@ -108,11 +109,16 @@ class AgentSpecs:
     clients: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict
 
 
-def revision(*specs: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict) -> pulumi.Output[str]:
+def revision(*specs: Mapping[str, object]) -> pulumi.Output[str]:
     """Return a hash (16 hex digits) of the specs."""
     return pulumi.Output.json_dumps(list(specs), sort_keys=True).apply(
         lambda text: hashlib.sha256(text.encode()).hexdigest()[:16]
     )
+
+
+def annotated_revision(spec: Mapping[str, object]) -> pulumi.Output[str]:
+    """Return the value of REVISION_ANNOTATION. Larger volumes change only the claims, and not their StatefulSet."""
+    return revision({key: value for key, value in spec.items() if key != "volume_claim_templates"})
 
 
 def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None) -> AgentSpecs:
@@ -245,7 +251,7 @@ def _removed_cas(cluster: Cluster) -> dict[str, str]:
 
 def create_servers(cluster: Cluster, spec: StatefulSetSpecArgsDict, opts: pulumi.ResourceOptions) -> StatefulSet:
     """Create the servers' StatefulSet."""
-    declared = revision(spec)
+    declared = annotated_revision(spec)
     if cluster.update.starts_over and pulumi.runtime.is_dry_run():
         # The preview of a replacement asks the API server whether it would take the new spec, but the old StatefulSet
         # is still there, so the answer is no. Pulumi does not ask if a value is unknown.
@@ -266,7 +272,7 @@ def create_clients(
     cluster: Cluster, spec: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict, opts: pulumi.ResourceOptions
 ) -> StatefulSet | DaemonSet:
     """Create the clients' StatefulSet or DaemonSet."""
-    settings, metadata = cluster.settings, _metadata(cluster, CLIENT, revision(spec))
+    settings, metadata = cluster.settings, _metadata(cluster, CLIENT, annotated_revision(spec))
     if settings.client_kind == DAEMON_SET:
         return create_daemon_set(cluster, metadata, cast("DaemonSetSpecArgsDict", spec), opts)
     minutes = client_minutes(settings)

@@ -242,10 +242,10 @@ STARTS="${TMPDIR:-/tmp}/starts"
 
 has_crashed() { [ -e "$STARTS" ] && [ "$(wc -l <"$STARTS")" -gt 1 ]; }
 
-# Note a start. After a crash, print an option that tells the health check when the first agent started, and when this one does.
+# Note a start. After a crash, print an option that tells the health check the times of the first start, the second, and this one.
 restart_options() {
     now >>"$STARTS"
-    ! has_crashed || echo "-node-meta=restarted:$(head -n 1 "$STARTS"),$(now)"
+    ! has_crashed || echo "-node-meta=restarted:$(head -n 2 "$STARTS" | tr '\n' ,)$(now)"
 }
 
 # `empty_agent IP PORT OPTION… &`: become an agent that keeps nothing, and serves only HTTP. It asks itself for its address family.

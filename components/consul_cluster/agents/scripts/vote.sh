@@ -62,8 +62,8 @@ is_proven() {
         return
     fi
     if is_watched "${2-}"; then
-        # A server with a new disk is in no rolling update, so it may try again.
-        [ ! -e "$proven" ] || { refuse_crash; touch "$rolled_out"; }
+        # A server with a new disk, or with a disk that was too full for the hash, may be in no rolling update, so it may try again.
+        [ ! -s "$proven" ] || { refuse_crash; touch "$rolled_out"; }
         has_voted_for "$1" || return
     fi
     # The disk may be full.

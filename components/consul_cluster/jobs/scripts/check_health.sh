@@ -107,12 +107,12 @@ old_tokens() {
         | "\($name) uses tokens of the generation \(. // "unknown")"'
 }
 
-# Print the agent if this change has started its pod, and the container has restarted: restart_options in library.sh. An older crash
-# is that of an earlier attempt at this change.
+# Print the agent if this change has started its pod, and the container has restarted: restart_options in library.sh. The check may run
+# again months later, so the first crash must be soon after the pod's start, and the last one must be recent.
 crash() {
-    in_meta "$2" "$3" '.restarted // empty | split(",") | map(tonumber)
-        | select(.[0] >= (env.CHANGE_STARTED | fromdate) and now - .[1] < (env.ROLLOUT_SECONDS | tonumber))
-        | "\($name) has crashed, and started again \(now - .[1] | floor) s ago"'
+    in_meta "$2" "$3" '.restarted // empty | split(",") | map(tonumber) as [$first, $second, $last]
+        | select($first >= (env.CHANGE_STARTED | fromdate) and ([$second - $first, now - $last] | max) < (env.ROLLOUT_SECONDS | tonumber))
+        | "\($name) has crashed, and started again \(now - $last | floor) s ago"'
 }
 
 # Print the agents that do not answer. If one has crashed, say what to do, and return $REFUSED.

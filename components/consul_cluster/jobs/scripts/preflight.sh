@@ -142,8 +142,9 @@ living_clients() {
 
 # Succeed if the pod of such a client refuses connections (7): a client that crashes again and again stays a member that never answers.
 client_is_down() {
-    local address
+    local address deadline=$(($(now) + TIMEOUT))
     for address in $(living_clients 2>/dev/null | cut -d ' ' -f 2); do
+        [ "$(now)" -le "$deadline" ] || break
         curl --silent --noproxy '*' --max-time 1 --output /dev/null "http://$(bracketed "$address"):$HTTPS_PORT/"
         [ $? != 7 ] || return 0
     done

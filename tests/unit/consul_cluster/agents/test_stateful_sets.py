@@ -23,6 +23,13 @@ def test_the_limit_for_clients_is_sent_as_kubernetes_expects_it(setting: str, se
     assert strategy == {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": sent}}
 
 
+def test_larger_volumes_leave_the_annotations_of_the_servers_alone() -> None:
+    def metadata(**changes: Any) -> dict[str, Any]:
+        return declare(development(**changes)).of_kind("StatefulSet")["consul"]["metadata"]
+
+    assert metadata(storage_size="77Gi") == metadata() != metadata(server_replicas=1)
+
+
 def test_an_update_waits_for_slow_clients() -> None:
     assert client_minutes(development(client_replicas=20, client_min_ready_seconds=300)) > 20 * 5
 

@@ -54,13 +54,13 @@ def test_a_server_with_a_new_template_must_vote_for_some_time_once(tmp_path: Pat
     assert has_started(tmp_path, "60")
 
 
-@pytest.mark.parametrize("new_disk", [False, True])
-def test_a_crash_with_a_new_template_stops_the_rolling_update(tmp_path: Path, new_disk: bool) -> None:
+@pytest.mark.parametrize("proven", ["old\n", None, ""], ids=["rolling update", "new disk", "full disk"])
+def test_a_crash_with_a_new_template_stops_the_rolling_update(tmp_path: Path, proven: str | None) -> None:
     (tmp_path / "formed").touch()
     (tmp_path / "starts").write_text("1\n2\n")
-    if not new_disk:
-        (tmp_path / "proven-template").write_text("old\n")
-    assert has_started(tmp_path, "0") is new_disk
+    if proven is not None:
+        (tmp_path / "proven-template").write_text(proven)
+    assert has_started(tmp_path, "0") is not bool(proven)
 
 
 @pytest.mark.parametrize(("crashed_after", "started"), [(25, False), (26, True)])
