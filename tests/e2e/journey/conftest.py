@@ -19,6 +19,7 @@ from tests.support.settings import E2E_NAMESPACE, SNAPSHOTS_ON_CLAIM, snapshot_c
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 from tools.devcluster import loaded_images
+from tools.devcluster.faults import prefer_enforcers
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 
@@ -27,6 +28,8 @@ from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernetes]:
     with local_kubernetes("journey", tmp_path_factory.mktemp("devcluster")) as cluster:
         cluster.add_provisioner()
+        # At its end, the journey has so many pods that new connections would wait for seconds on a slow machine.
+        prefer_enforcers(cluster)
         yield cluster
 
 
