@@ -7,12 +7,14 @@
 wake() { [ -e woken ] || { true >woken; echo; }; }
 
 # `follow_kubernetes PATH?QUERY [OPTION…]`: the round at the start of each watch finds what has changed in Consul, for example by a restore.
+# Events only start rounds, so any version will do. Without one, the API server waits until its cache is current. With an etcd that does
+# not report its progress, such as 3.4.23, the watch of a quiet resource then fails after 3 s.
 follow_kubernetes() {
     local path="$1"
     shift
     while :; do
         wake
-        call_kubernetes "$path&watch=true&timeoutSeconds=$TIMEOUT" --no-buffer --max-time $((TIMEOUT + 5)) "$@" \
+        call_kubernetes "$path&watch=true&resourceVersion=0&timeoutSeconds=$TIMEOUT" --no-buffer --max-time $((TIMEOUT + 5)) "$@" \
             --header "Accept: application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1" 2>watch.error | while read -r _; do wake; done
         [ ! -s watch.error ] || back_off 3 2
     done

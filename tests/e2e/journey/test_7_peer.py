@@ -73,6 +73,12 @@ def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
         wait_for("end of the stores", lambda: "store" not in mesh.kubectl("get", "pods"))
 
 
+def test_the_watch_of_a_quiet_mesh_lasts(west):
+    # Each watch empties this file. One that the API server gives up ends after 3 s, and costs two more rounds.
+    age = ("sh", "-c", 'echo $(($(date +%s) - $(stat -c %Y "$WORK/watch.error")))')
+    wait_for("a watch of 7 s", lambda: int(west.consul.run("deployment/consul-mesh-sync", *age)) >= 7)
+
+
 def test_the_journey_leaves_no_problem_and_no_drift(stack, west):
     status = consul_cluster(stack, "status", stack.name)
     assert "No problems" in status
