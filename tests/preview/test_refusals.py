@@ -70,7 +70,7 @@ def test_changes_that_lose_quorum_or_data_are_refused(
 ) -> None:
     before = running.state.read_text()
     running.configure(DEVELOPMENT | change)
-    _, *messages = refusal(running.preview(check=False)).split("consul-cluster:")
+    _, *messages = refusal(running).split("consul-cluster:")
     for key, (reason, remedy) in refused.items():
         (found, *_) = [message for message in messages if message.startswith(f"{key} cannot ")]
         assert reason in found
@@ -79,10 +79,12 @@ def test_changes_that_lose_quorum_or_data_are_refused(
     assert running.state.read_text() == before
 
 
-def refusal(printed: str) -> str:
-    """Return the errors of a refused preview on one line."""
+def refusal(stack: Stack, *options: str) -> str:
+    """Run a preview that must fail, and return its errors on one line."""
+    result = stack.pulumi("preview", *options, check=False)
+    printed = result.stdout + result.stderr
     assert "Traceback" not in printed
-    assert "error: preview failed" in printed
+    assert result.returncode != 0, printed
     return " ".join(printed.partition("Diagnostics:")[2].split())
 
 
@@ -137,7 +139,7 @@ def test_a_new_key_is_refused_in_development_too(running: Stack) -> None:
     for urn in urns:
         result = running.pulumi("up", "--yes", "--skip-preview", f"--target-replace={urn}", check=False)
         assert f"would replace {keys[urn.rpartition('$')[2]]}" in " ".join(result.stdout.split())
-    assert "would replace" in refusal(running.preview(f"--replace={urns[0]}", check=False))
+    assert "would replace" in refusal(running, f"--replace={urns[0]}")
     assert [each["urn"] for each in before if each["urn"] in urns and each not in running.deployment()] == []
 
 
@@ -159,4 +161,4 @@ def test_production_scales_from_five_servers_to_three_without_deleting_a_volume(
     printed = stack.preview()
     assert "delete" not in printed
     stack.configure(PRODUCTION | nodes | {"serverReplicas": 3, "storageNodes": [*NODES[:3], "other"]})
-    assert "storageNodes cannot change" in refusal(stack.preview(check=False))
+    assert "storageNodes cannot change" in refusal(stack)
