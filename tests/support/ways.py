@@ -107,7 +107,8 @@ def hurried(stack: Stack, seconds: int) -> Generator[None]:
 
 def crashing(after_seconds: int, *, once: bool = False) -> dict:
     """Return Consul's configuration for an agent that ends so long after its start."""
-    stop = f"{'mkdir /tmp/crashed && ' if once else ''}sleep {after_seconds} && kill $PPID"
+    # After SIGTERM, a server can hang in its shutdown. A client is its container's first process, and ignores SIGKILL.
+    stop = f"{'mkdir /tmp/crashed && ' if once else ''}sleep {after_seconds} && kill -9 $PPID && kill $PPID"
     # An agent lists its events without a leader, so the handler runs at once.
     return {"watches": [{"type": "event", "token": "anonymous", "args": ["sh", "-c", stop]}]}
 
