@@ -16,7 +16,7 @@ from consul_cluster.engine.order import Steps
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.stack import is_connected, read_state, require_engine
-from consul_cluster.evidence import require_servers
+from consul_cluster.evidence import require_agents
 from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.kubernetes.namespace import refuse_takeover
 from consul_cluster.kubernetes.platform_checks import platform_warnings, unanswered
@@ -85,7 +85,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
             fail_with_children(self, f"The update of the cluster {name} has failed, so Pulumi deletes nothing")
         ]
         if not update.adopts:
-            self._checks.append(require_servers(agents.evidence, name))
+            self._checks.append(require_agents(agents.evidence, name))
 
         # The servers and tokens of an earlier attempt do not last.
         running = RunningOutputs(self, {} if update.starts_over else last_outputs(state, name), failure)

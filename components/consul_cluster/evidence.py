@@ -23,7 +23,7 @@ class Evidence:
     servers: pulumi.Output[bool]
     clients: pulumi.Output[bool]
     config: pulumi.Output[bool]
-    """Whether the servers mount the agents' current ConfigMap."""
+    """Whether the servers and the clients mount the current ConfigMap."""
     tokens: pulumi.Output[bool]
 
 
@@ -41,7 +41,7 @@ def gather_evidence(
         servers_spec=servers_spec,
         servers=_all(servers_spec, _is_ready(servers)),
         clients=_all(_has_spec(clients, specs.clients), _is_ready(clients)),
-        config=_mounts(servers, config),
+        config=_all(_mounts(servers, config), _mounts(clients, config)),
         tokens=_all(*(_has_created(job, acl) for job in acl_jobs if acl)),
     )
 
@@ -61,20 +61,21 @@ def has_succeeded(job: Job, environment: Mapping[str, pulumi.Input[str]]) -> pul
     return _all(same, pulumi.runtime.is_dry_run() or job.status.apply(lambda status: bool(status and status.succeeded)))
 
 
-def require_servers(evidence: Evidence, name: str) -> pulumi.Output[None]:
-    """Return an output that ends the program with a RunError if the servers mount a ConfigMap that was replaced."""
+def require_agents(evidence: Evidence, name: str) -> pulumi.Output[None]:
+    """Return an output that ends the program with a RunError if agents mount a ConfigMap that was replaced."""
 
     def check(mounted: bool) -> None:
         if not mounted:
             raise pulumi.RunError(
-                f"The agents' ConfigMap has changed, but the StatefulSet {name} is left out of this update: Pulumi "
-                "would delete the ConfigMap that the servers mount. Run pulumi up without --target and --exclude"
+                f"The agents' ConfigMap has changed, but a StatefulSet or DaemonSet of {name} is left out of this "
+                "update: Pulumi would delete the ConfigMap that its pods mount. "
+                "Run pulumi up without --target and --exclude"
             )
 
     return evidence.config.apply(check)
 
 
-def _mounts(agents: StatefulSet, config: ConfigMap) -> pulumi.Output[bool]:
+def _mounts(agents: StatefulSet | DaemonSet, config: ConfigMap) -> pulumi.Output[bool]:
     volumes = agents.spec.template.spec.volumes
     projected = volumes.apply(lambda found: [each.projected for each in found if each.projected])
     sources = projected.apply(lambda found: [source for each in found for source in each.sources or ()])

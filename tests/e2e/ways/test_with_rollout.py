@@ -71,7 +71,7 @@ def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
     [
         ("--target=**ConfigMap::consul", "the last pre-flight check belongs to an earlier update"),
         ("--exclude=**Job::consul-preflight", "the last pre-flight check belongs to an earlier update"),
-        ("--exclude=**StatefulSet::consul*", "the StatefulSet consul is left out"),
+        ("--exclude=**StatefulSet::consul*", "of consul is left out"),
     ],
     ids=["only the ConfigMap", "without the pre-flight check", "without the agents"],
 )
@@ -82,6 +82,16 @@ def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason
     assert (result.returncode != 0, reason in " ".join(result.stdout.split())) == (True, True), result.stdout
     assert consul.uids() == agents
     stack.up()
+
+
+def test_clients_that_are_left_out_keep_their_config_map(stack, consul):
+    stack.configure(stack.settings | {"logLevel": "warn"})
+    with nothing_lost(stack, consul):
+        result = stack.pulumi("up", "--yes", "--skip-preview", "--exclude=**StatefulSet::consul-client", check=False)
+    assert result.returncode != 0
+    assert "of consul is left out" in " ".join(result.stdout.split())
+    stack.up()
+    check_outputs(stack, consul)
 
 
 def test_no_change_is_confirmed_without_the_health_check(stack, consul):
