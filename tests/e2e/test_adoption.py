@@ -12,16 +12,23 @@ from tests.support.stack import Stack
 
 
 @pytest.fixture
-def consul(production: Stack) -> Iterator[Consul]:
-    """Yield the production cluster, with a value and optional parts, and restore the stack's settings afterwards."""
+def production(cluster, tmp_path) -> Iterator[Stack]:
+    """Yield a production stack with optional parts."""
     logins = {"serviceLogins": ["web-production/web"], "registerPods": True}
     others = {"accessTokens": {"app": {"keys": "read"}}, "clusterDns": "coredns"}
-    production.configure(E2E_PRODUCTION | logins | others)
-    production.up()
+    stack = Stack(tmp_path, "production", cluster.kubeconfig)
+    stack.configure(E2E_PRODUCTION | logins | others)
+    stack.up()
+    yield stack
+    stack.destroy_protected()
+
+
+@pytest.fixture
+def consul(production: Stack) -> Consul:
+    """Return the production cluster, with a value."""
     consul = Consul(production.kubeconfig, E2E_PRODUCTION["namespace"], production.outputs()["managementToken"])
     consul.consul("kv", "put", "kept", "value")
-    yield consul
-    production.configure(E2E_PRODUCTION)
+    return consul
 
 
 def secrets(consul: Consul) -> dict[str, dict[str, str]]:
