@@ -44,7 +44,7 @@ from consul_cluster.storage import Storage
 _VOTE_PROBES = 1800
 _VOTE_TIMEOUT_SECONDS = 3
 
-# Production watches every server. Development watches the first one, for less than a tenth of its rolling update.
+# Production watches every server. Development watches the first one briefly, to keep its rolling update fast.
 _PRODUCTION_WATCH_SECONDS = 60
 _DEVELOPMENT_WATCH_SECONDS = 5
 
