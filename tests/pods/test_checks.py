@@ -123,7 +123,7 @@ def test_the_gossip_keys_rotate_one_step_at_a_time(cluster):
         cluster.declare_keys(keys)
         assert preflight(cluster, "keys") == (0, "")
         assert health(cluster, OUTSIDE_AGENTS="") == HEALTHY
-        # By chance, gossip does not pass the question to every member: gossip_keys in tests/support/consul.py.
+        # A member sometimes misses the gossip query, so ask again.
         (pool,) = wait_for("answer of every member", lambda: cluster.get("operator/keyring"))
         assert (pool["Keys"], pool["PrimaryKeys"]) == (dict.fromkeys(keys, 5), {keys[0]: 5})
 

@@ -117,7 +117,7 @@ def revision(*specs: Mapping[str, object]) -> pulumi.Output[str]:
 
 
 def annotated_revision(spec: Mapping[str, object]) -> pulumi.Output[str]:
-    """Return the value of REVISION_ANNOTATION. Larger volumes change only the claims, and not their StatefulSet."""
+    """Return the value of REVISION_ANNOTATION. Without the claim templates, larger volumes do not change it."""
     return revision({key: value for key, value in spec.items() if key != "volume_claim_templates"})
 
 

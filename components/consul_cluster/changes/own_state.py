@@ -71,5 +71,5 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
             return result_of(exists(_CONFIG_MAP, f"{naming.namespace}/{config['metadata']['name']}", opts))
         except NoAnswerError:
             return True
-    # This update may be creating the other cluster. One that was healthy has lost the ConfigMap in a refresh.
+    # The state has no ConfigMap. If the other cluster was healthy, a refresh has removed it; if not, it may be new.
     return bool(outputs_of(other, STASH_TYPE, f"{naming.name}{mark.SUFFIX}"))

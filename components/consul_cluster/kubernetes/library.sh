@@ -237,7 +237,8 @@ recursor_options() { sed -n 's/^nameserver  */-recursor=/p' "${CONSUL_RESOLV_CON
 # The file with the time at which the startup probe first saw this server's agent vote.
 VOTING_SINCE="${TMPDIR:-/tmp}/voting-since"
 
-# The file with a line for each start of this pod's agent: its time. Whoever restarts the agent on purpose removes the file.
+# The file with the time of each start of this pod's agent. start_client.sh and consul-cluster remove it before they restart the agent.
+# A restart by the liveness probe counts as a crash.
 STARTS="${TMPDIR:-/tmp}/starts"
 
 has_crashed() { [ -e "$STARTS" ] && [ "$(wc -l <"$STARTS")" -gt 1 ]; }

@@ -7,8 +7,8 @@
 wake() { [ -e woken ] || { true >woken; echo; }; }
 
 # `follow_kubernetes PATH?QUERY [OPTION…]`: the round at the start of each watch finds what has changed in Consul, for example by a restore.
-# Events only start rounds, so any version will do. Without one, the API server waits until its cache is current. With an etcd that does
-# not report its progress, such as 3.4.23, the watch of a quiet resource then fails after 3 s.
+# resourceVersion=0 accepts a stale cache, which is enough because events only start rounds. Without it, the watch of a quiet resource
+# fails after 3 s if etcd does not report its progress, as in 3.4.23.
 follow_kubernetes() {
     local path="$1"
     shift

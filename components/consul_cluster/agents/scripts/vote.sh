@@ -62,7 +62,7 @@ is_proven() {
         return
     fi
     if is_watched "${2-}"; then
-        # A server with a new disk, or with a disk that was too full for the hash, may be in no rolling update, so it may try again.
+        # Without a recorded hash, as on a new or full disk, this may be no rolling update. A crash then only restarts the watch.
         [ ! -s "$proven" ] || { refuse_crash; touch "$rolled_out"; }
         has_voted_for "$1" || return
     fi
