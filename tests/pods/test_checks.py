@@ -1,6 +1,7 @@
 """The pre-flight check and the health check, in a real cluster."""
 
 import re
+import time
 
 import pytest
 
@@ -135,7 +136,14 @@ def test_an_agent_that_this_change_has_started_must_not_have_crashed(cluster):
     code, said = health(cluster)
     assert (code, said.startswith("consul-client-0 has crashed, and started again")) == (1, True), said
     assert health(cluster, CHANGE_STARTED="2099-01-01T00:00:00Z") == HEALTHY
-    assert health(cluster, ROLLOUT_SECONDS="0") == HEALTHY
+    # The first crash came at once, so only the age of the last one decides.
+    cluster.kill("consul-client-0")
+    (cluster.folder / "consul-client-0" / "starts").write_text("1600000000\n" * 2)
+    cluster.start("consul-client-0")
+    wait_for("client", lambda: cluster.get("catalog/nodes", "consul-client-0"))
+    assert "has crashed" in health(cluster)[1]
+    time.sleep(1)
+    assert health(cluster, ROLLOUT_SECONDS="1") == HEALTHY
     # As in a pod that has run for years since its change.
     cluster.kill("consul-client-0")
     (cluster.folder / "consul-client-0" / "starts").write_text("1600000000\n")
