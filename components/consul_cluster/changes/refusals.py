@@ -257,7 +257,7 @@ REFUSALS = (
     Refusal(
         "`serverReplicas`: more servers removed at once than the cluster tolerates losing, such as 3→1 or 7→3",
         "the servers would lose quorum",
-        "Remove fewer at once: 7→5→3",
+        "Remove fewer at once: 7→5→3. For a single server, create a second stack",
         partial(_lost_quorum, restarts=False),
     ),
     Refusal(
