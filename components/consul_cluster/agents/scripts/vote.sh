@@ -10,8 +10,8 @@
 set -u
 . library.sh
 
-# For how many seconds after the watch a crash still counts.
-AFTER_WATCH=25
+# For how long after the watch a crash still counts.
+AFTER_WATCH_SECONDS=25
 
 # `gets_log CONFIGURATION`: this server must have reached the index that autopilot has last seen at the leader.
 # Raft does not store the commit index, and heartbeats do not contain it: heartbeat in hashicorp/raft's replication.go. fsm_pending counts
@@ -58,7 +58,7 @@ is_proven() {
     local proven="${VOTER_FILE%/*}/proven-template" rolled_out="${TMPDIR:-/tmp}/rolled-out"
     if [ "$(cat "$proven" 2>/dev/null)" = "$CONSUL_POD_REVISION" ]; then
         # A crash just after the watch can still stop the rolling update at the next server.
-        [ ! -e "$rolled_out" ] || refuse_crash $(($1 + AFTER_WATCH))
+        [ ! -e "$rolled_out" ] || refuse_crash $(($1 + AFTER_WATCH_SECONDS))
         return
     fi
     if is_watched "${2-}"; then

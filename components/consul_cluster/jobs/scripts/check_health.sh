@@ -121,7 +121,7 @@ refuse_crashes() {
     found=$(each_agent crash)
     case $found in *" has crashed, "*) ;; *) echo "$found"; return ;; esac
     printf '%s\n' "$found" "kubectl logs --previous POD shows why. Take the change back, and run pulumi up." \
-        "If the crash had another cause, delete the pod first, or wait for $((ROLLOUT_SECONDS / 60)) minutes."
+        "If the crash had another cause, keep the change: delete the pod or wait for $((ROLLOUT_SECONDS / 60)) minutes, then run pulumi up."
     return "$REFUSED"
 }
 
