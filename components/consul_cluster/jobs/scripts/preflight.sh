@@ -287,9 +287,11 @@ keep_servers() {
 go_on() {
     local found
     use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
-    check_memory
+    # It runs while the members' answers about their keys travel by gossip.
+    check_memory &
     # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
     { [ "$2" = repair ] && file_has_declared_keys; } || check_keys
+    wait $! || exit
     if found=$(elected); then
         check_version "$found"
         remove_servers "$found"
