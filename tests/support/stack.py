@@ -150,9 +150,9 @@ class Stack:
         """Update the stack and return what the command prints."""
         return self.pulumi("up", "--yes", "--skip-preview", *arguments).stdout
 
-    def refused(self) -> str:
+    def refused(self, *arguments: str) -> str:
         """Update the stack, which must fail, and return what the command prints, in one line."""
-        result = self.pulumi("up", "--yes", "--skip-preview", check=False)
+        result = self.pulumi("up", "--yes", "--skip-preview", *arguments, check=False)
         printed = " ".join((result.stdout + result.stderr).split())
         assert result.returncode != 0, printed
         assert not STACK_FRAME.search(printed), printed

@@ -78,8 +78,7 @@ def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
 def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason):
     agents = consul.uids()
     with stack.configured(stack.settings | {"logLevel": "debug"}), nothing_lost(stack, consul):
-        result = stack.pulumi("up", "--yes", "--skip-preview", flag, check=False)
-    assert (result.returncode != 0, reason in " ".join(result.stdout.split())) == (True, True), result.stdout
+        assert reason in stack.refused(flag)
     assert consul.uids() == agents
     stack.up()
 
@@ -87,17 +86,14 @@ def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason
 def test_clients_that_are_left_out_keep_their_config_map(stack, consul):
     stack.configure(stack.settings | {"logLevel": "warn"})
     with nothing_lost(stack, consul):
-        result = stack.pulumi("up", "--yes", "--skip-preview", "--exclude=**StatefulSet::consul-client", check=False)
-    assert result.returncode != 0
-    assert "of consul is left out" in " ".join(result.stdout.split())
+        assert "of consul is left out" in stack.refused("--exclude=**StatefulSet::consul-client")
     stack.up()
     check_outputs(stack, consul)
 
 
 def test_no_change_is_confirmed_without_the_health_check(stack, consul):
     with stack.configured(stack.settings | {"gossipKeys": [1, 2]}):
-        result = stack.pulumi("up", "--yes", "--skip-preview", "--exclude=**Job::consul-health", check=False)
-    assert "has left out the health check" in " ".join(result.stdout.split())
+        assert "has left out the health check" in stack.refused("--exclude=**Job::consul-health")
     stack.up()
 
 
