@@ -130,29 +130,30 @@ def test_the_gossip_keys_rotate_one_step_at_a_time(cluster):
 
 
 def test_an_agent_that_this_change_has_started_must_not_have_crashed(cluster):
-    cluster.kill("consul-client-0")
-    cluster.start("consul-client-0")
-    wait_for("client", lambda: cluster.get("catalog/nodes", "consul-client-0"))
+    starts = cluster.folder / "consul-client-0" / "starts"
+
+    def restart():
+        cluster.kill("consul-client-0")
+        cluster.start("consul-client-0")
+        wait_for("client", lambda: cluster.get("catalog/nodes", "consul-client-0"))
+
+    restart()
     code, said = health(cluster)
     assert (code, said.startswith("consul-client-0 has crashed, and started again")) == (1, True), said
     assert health(cluster, CHANGE_STARTED="2099-01-01T00:00:00Z") == HEALTHY
     # The first crash came at once, so only the age of the last one decides.
-    cluster.kill("consul-client-0")
-    (cluster.folder / "consul-client-0" / "starts").write_text("1600000000\n" * 2)
-    cluster.start("consul-client-0")
-    wait_for("client", lambda: cluster.get("catalog/nodes", "consul-client-0"))
+    starts.write_text("1600000000\n" * 2)
+    restart()
     assert "has crashed" in health(cluster)[1]
     time.sleep(1)
     assert health(cluster, ROLLOUT_SECONDS="1") == HEALTHY
     # As in a pod that has run for years since its change.
-    cluster.kill("consul-client-0")
-    (cluster.folder / "consul-client-0" / "starts").write_text("1600000000\n")
-    cluster.start("consul-client-0")
+    starts.write_text("1600000000\n")
+    restart()
     assert health(cluster) == HEALTHY
     # As in a new pod.
-    cluster.kill("consul-client-0")
-    (cluster.folder / "consul-client-0" / "starts").unlink()
-    cluster.start("consul-client-0")
+    starts.unlink()
+    restart()
     assert health(cluster) == HEALTHY
 
 
