@@ -38,9 +38,10 @@ class Stack:
     kubeconfig: Path = Path("/nonexistent/kubeconfig")
     project: Path = PROJECT_DIR
     backend: Path | None = None
-    settings: dict[str, Any] = field(default_factory=dict[str, Any])
-    environment: dict[str, str] = field(default_factory=dict[str, str])
-    _outputs: tuple[bytes, dict[str, Any]] = (b"", {})
+    # These can contain secrets, and pytest prints the arguments of a failed test.
+    settings: dict[str, Any] = field(default_factory=dict[str, Any], repr=False)
+    environment: dict[str, str] = field(default_factory=dict[str, str], repr=False)
+    _outputs: tuple[bytes, dict[str, Any]] = field(default=(b"", {}), repr=False)
 
     def __post_init__(self) -> None:
         """Create the stack, without settings."""
