@@ -14,7 +14,7 @@ from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubec
 from consul_cluster.engine.hooks import resource_hook
 from consul_cluster.engine.output_values import hook_value
 from consul_cluster.identity import selector
-from consul_cluster.kubernetes.pod_state import crash, obstacle, with_remedy
+from consul_cluster.kubernetes.pod_state import CRASH, CRASH_REMEDY, crash, obstacle, with_remedy
 
 # The time between two looks. Most Jobs end before the first look.
 _SECONDS = 10
@@ -76,7 +76,8 @@ class _Watch:
             elif kind not in named:
                 named.add(kind)
                 # One line: until the update ends, Pulumi shows only the first.
-                advice = f"{pod} cannot start, and the update waits for it. To give up, press Ctrl-C."
+                state, remedy = ("is not ready", f" {CRASH_REMEDY}.") if kind == CRASH else ("cannot start", "")
+                advice = f"{pod} {state}, and the update waits for it. To give up, press Ctrl-C.{remedy}"
                 pulumi.warn(f"{' '.join(reason.split()).rstrip('.')}. {advice}")
 
 

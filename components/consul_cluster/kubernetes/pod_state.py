@@ -11,6 +11,14 @@ READY = "Running"
 
 ENDING = "Terminating"
 
+CRASH = "Crash"
+"""The first word of what `crash` returns."""
+
+CRASH_REMEDY = (
+    "If a change has caused the crash, take it back soon: other pods may get it too when they restart. "
+    "If the cause is gone and the pod stays unready, delete the pod"
+)
+
 # Why the container of a new pod waits if nothing is wrong.
 _STARTING = ("ContainerCreating", "PodInitializing")
 
@@ -48,12 +56,12 @@ def obstacle(pod: Mapping[str, Any]) -> str:
 
 
 def crash(pod: Mapping[str, Any]) -> str:
-    """Return how the agent of a pod has ended, if it has, and is not ready again; otherwise nothing."""
+    """Return how a pod's agent has ended, until it passes its startup probe again; otherwise nothing."""
     for container in pod["status"].get("containerStatuses", ()):
         ended = container["state"].get("terminated") or container.get("lastState", {}).get("terminated")
-        if container["name"] == AGENT and ended and not container["ready"] and pod_state(pod) != ENDING:
-            said = _last_log_line(ended) or "nothing"
-            return f"Crash: the agent has ended with {ended['reason']}, exit code {ended['exitCode']}. It said: {said}"
+        if container["name"] == AGENT and ended and not container.get("started") and pod_state(pod) != ENDING:
+            how, said = f"{ended['reason']}, exit code {ended['exitCode']}", _last_log_line(ended) or "nothing"
+            return f"{CRASH}: the agent has ended with {how}. It said: {said.rstrip('.')}"
     return ""
 
 

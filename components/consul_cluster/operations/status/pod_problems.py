@@ -1,10 +1,10 @@
-"""What `consul-cluster status` says about the pods of Jobs and Deployments. Pure."""
+"""What `consul-cluster status` says about pods that do not start or are not ready. Pure."""
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.identity import NAME_LABEL
-from consul_cluster.kubernetes.pod_state import ENDING, READY, obstacle, pod_state, with_remedy
+from consul_cluster.kubernetes.pod_state import CRASH_REMEDY, ENDING, READY, crash, obstacle, pod_state, with_remedy
 
 
 def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -12,6 +12,13 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     for name, pod in job_pods.items():
         if state := obstacle(pod):
             yield f"{name}, the pod of a Job, cannot start: {state}"
+
+
+def crashed(agent_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+    """Yield the agents that have crashed, and have not passed their startup probes again."""
+    for name, pod in agent_pods.items():
+        if how := crash(pod):
+            yield f"{name}: {how}. {CRASH_REMEDY}"
 
 
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:

@@ -16,6 +16,7 @@ from consul_cluster.operations.server import container_of_agent
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
 from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
+from consul_cluster.operations.status.pod_problems import crashed
 from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
 from consul_cluster.trust.subject import generations_in
@@ -110,6 +111,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         peers=peers,
         problems=[
             *answers.workload_problems,
+            *crashed(answers.pods),
             *filter(None, (answers.update_problem, answers.token_problem)),
             *(answers.unready if leader else [_why_no_leader(cluster, answers)]),
             *_problems_of_agents(_declared(cluster, answers), agents),

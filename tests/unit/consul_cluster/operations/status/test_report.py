@@ -110,6 +110,16 @@ def test_a_server_that_is_away_takes_the_margin() -> None:
     assert found.problems == ["consul-0 is not a healthy voter", "consul-0 does not answer"]
 
 
+@pytest.mark.parametrize(("started", "named"), [(False, 1), (True, 0)], ids=["held after a crash", "without a leader"])
+def test_a_crash_is_named_until_the_agent_has_started_again(started, named):
+    last = {"terminated": {"reason": "OOMKilled", "exitCode": 137}}
+    agent = {"name": "consul", "state": {"running": {}}, "lastState": last, "started": started, "ready": False}
+    pod = RUNNING | {"status": {"phase": "Running", "containerStatuses": [agent]}}
+    found = problems(replace(HEALTHY, pods={**HEALTHY.pods, "consul-2": pod}))
+    crashes = [each for each in found if each.startswith("consul-2: Crash: the agent has ended with OOMKilled")]
+    assert ["delete the pod" in each for each in crashes] == [True] * named
+
+
 def waiting(**state: str) -> dict[str, Any]:
     """Return the pod of a Job whose container waits."""
     statuses = [{"name": "script", "state": {"waiting": state}}]
