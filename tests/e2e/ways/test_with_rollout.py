@@ -5,6 +5,7 @@ import time
 import pytest
 
 from tests.support.consul import Consul, wait_for
+from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_PRODUCTION
 from tests.support.stack import Stack
 from tests.support.ways import (
@@ -18,6 +19,7 @@ from tests.support.ways import (
     save_plan,
 )
 from tests.support.writes import writes
+from tools.devcluster.faults import kill
 
 
 def replaced(consul, before):
@@ -36,6 +38,33 @@ def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, con
         assert consul.restarts()["consul-2"]
         stack.up()
     check_outputs(stack, consul)
+
+
+def test_a_change_goes_on_after_the_pod_of_a_crashed_server_is_deleted(cluster, stack, consul):
+    agents = consul.uids()
+    stack.configure(stack.settings | {"serverConfig": {"session_ttl_min": "11s"}})
+    with stack.updating() as update:
+        wait_for("the new pod", lambda: "consul-2" in replaced(consul, agents), 120)
+        wait_for("its agent", lambda: consul.run("consul-2", "cat", "/tmp/starts"))
+        kill(cluster, consul.namespace, "consul-2")
+        wait_for("the advice", lambda: "delete the pod" in stack.update_log.read_text(), 90)
+        assert "consul-2: Crash: " in consul_cluster(stack, "status", stack.name, check=False)
+        assert replaced(consul, agents) == {"consul-2"}
+        consul.kubectl("delete", "pod", "consul-2")
+        assert update.wait(300) == 0
+    assert replaced(consul, agents) >= consul.uids("server").keys()
+
+
+def test_a_change_that_has_reached_a_second_server_is_taken_back(stack, consul):
+    consul.consul("kv", "put", "two/servers", "kept")
+    with stack.configured(stack.settings | {"serverConfig": crashing(4)}), stack.updating():
+        wait_for("the first server's crash", lambda: consul.restarts().get("consul-2"), 120)
+        consul.kubectl("delete", "pod", "consul-0")
+        wait_for("the second server's crashes", lambda: consul.restarts().get("consul-0", 0) > 1, 120)
+    with stack.configured(stack.settings | {"allowDegraded": True}):
+        stack.up()
+    assert consul.consul("kv", "get", "two/servers") == "kept\n"
+    stack.up()
 
 
 def test_the_clients_get_no_less_memory_than_they_need(stack, consul):
