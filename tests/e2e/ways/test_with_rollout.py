@@ -45,7 +45,7 @@ def test_a_change_goes_on_after_the_pod_of_a_crashed_server_is_deleted(cluster, 
     stack.configure(stack.settings | {"serverConfig": {"session_ttl_min": "11s"}})
     with stack.updating() as update:
         wait_for("the new pod", lambda: "consul-2" in replaced(consul, agents), 120)
-        wait_for("its agent", lambda: consul.run("consul-2", "cat", "/tmp/starts"))
+        wait_for("its agent", lambda: consul.run("consul-2", "sh", "-c", "cat ${TMPDIR:-/tmp}/starts"))
         kill(cluster, consul.namespace, "consul-2")
         wait_for("the advice", lambda: "delete the pod" in stack.update_log.read_text(), 90)
         assert "consul-2: Crash: " in consul_cluster(stack, "status", stack.name, check=False)
