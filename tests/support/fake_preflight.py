@@ -34,6 +34,7 @@ def preflight(
     silent: int = 0,
     crashing: Collection[int] = (),
     without_log: Mapping[int, str] | None = None,
+    calls_left: Mapping[int, int] | None = None,
 ) -> tuple[int, str, list[str]]:
     """Run the script on a cluster of `before` servers of which `after` stay.
 
@@ -41,7 +42,8 @@ def preflight(
     leave, autopilot takes all servers for unhealthy in `doubts` answers. `started` is when the leader's process
     started. Servers that have left vote again at autopilot's next reconciliations: at each one a server of `returns`.
     For `silent` seconds, DNS does not answer. The pods of `crashing` servers, which are dead, exist. The
-    servers `without_log` answer, but are unhealthy; the value is the key in the metadata of their nodes.
+    servers `without_log` answer, but are unhealthy; the value is the key in the metadata of their nodes. The servers in
+    `calls_left` crash after they have answered so many calls.
 
     Return the exit code, the output, and the calls that change the cluster. A server that leaves is a non-voter
     afterwards.
@@ -53,6 +55,10 @@ def preflight(
         (folder / f"server-{server}").write_text(
             autopilot_server(server, status, healthy=server not in (*dead, *without_log), since=started)
         )
+    for server, calls in (calls_left or {}).items():
+        (folder / f"consul-{server}.left").write_text("\n" * calls)
+    left = f"{folder}/$name.left"
+    runs = f"[ ! -e {left} ] || {{ [ -s {left} ] && sed -i 1d {left}; }} || {{ echo refused >&2; exit 7; }}"
     gone = "|".join(f"consul-{server}" for server in (*dead, *unseen)) or "none"
     resolves = f"[ $(wc -l < {folder}/ticks) -gt {silent} ]" if silent else ":"
     refused = "|".join(f"consul-{server}" for server in crashing) or "none"
@@ -78,6 +84,7 @@ leave*)
     echo "$*" >> {folder}/calls
     sed -i 's/"leader"/"voter"/' {folder}/server-*; sed -i 's/"voter"/"leader"/' {folder}/server-0 ;;
 force-leave*) echo "$*" >> {folder}/calls; rm {folder}/server-${{2#*-}} ;;
+*set-config*) name=${{CONSUL_HTTP_ADDR#*//}}; name=${{name%%.*}}; {runs}; echo "$*" >> {folder}/calls ;;
 *) echo "$*" >> {folder}/calls ;;
 esac
 """,
@@ -94,7 +101,7 @@ esac
     # A server that is dead, or that does not exist, does not answer.
     silence = f"""{resolves} || {{ echo 'Resolving timed out' >&2; exit 28; }}
 case $name in {gone}) false ;; *) [ -e {folder}/server-${{name#*-}} ] ;; esac || {{ echo refused >&2; exit 7; }}"""
-    fake_curl(folder, answers, silence)
+    fake_curl(folder, answers, f"{silence}\n{runs}")
     (folder / "returns").write_text("".join(f"{server}\n" for server in returns))
     return run(folder, after, allowed=allowed)
 

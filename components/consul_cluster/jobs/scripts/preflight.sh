@@ -271,30 +271,37 @@ remove_servers() {
 }
 
 # `keep_servers SEEN`: without a leader, a restart takes no quorum. But no server can leave Raft, so none may be removed.
+# Ask every server that has a pod, because one that crashes again and again may have stopped or started after the look.
 keep_servers() {
-    local name peers='[]' before=0 undeclared=''
-    for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do among "$name" "$SERVERS" || undeclared=yes; done
-    if use_member "$1"; then
-        peers=$(peers_at "$CONSUL_HTTP_ADDR") || exit
+    local name peers before
+    for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do
+        CONSUL_HTTP_ADDR=$(url_of "$name")
+        peers=$(peers_at "$CONSUL_HTTP_ADDR" 2>/dev/null) || peers='[]'
         before=$(declared_before 2>/dev/null) || before=0
-    fi
-    [ -z "$undeclared" ] && [ "$before" -le "$(server_count)" ] && [ "$(pick "$peers" length)" -le "$(server_count)" ] ||
-        fail "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)." \
-            "Servers in Raft: $peers" "$1"
+        among "$name" "$SERVERS" && [ "$before" -le "$(server_count)" ] && [ "$(pick "$peers" length)" -le "$(server_count)" ] ||
+            fail "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)." \
+                "Servers in Raft: $peers" "$1"
+    done
 }
 
 # `go_on SEEN [repair]`: take the steps that follow the wait for the servers. In a repair, the last server is down.
 go_on() {
-    local found
+    local memory found
     use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
     # It runs while the members' answers about their keys travel by gossip.
     check_memory &
+    memory=$!
     # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
     { [ "$2" = repair ] && file_has_declared_keys; } || check_keys
-    wait $! || exit
+    wait "$memory" || exit
+    # In a degraded cluster, the member in use may have crashed by this time.
+    [ "$ALLOW_DEGRADED" = false ] || use_member "$(look_at_all)"
     if found=$(elected); then
         check_version "$found"
-        remove_servers "$found"
+        (remove_servers "$found") && return
+        # If no voter is to go, only a change of autopilot's settings has failed. The health check sets them too.
+        [ "$ALLOW_DEGRADED" = true ] && [ -z "$(leaving "$found")" ] || exit 1
+        echo "allowDegraded is true, so the update goes on."
     else
         [ "$ALLOW_DEGRADED" = true ] || fail "The cluster has lost its leader."
         keep_servers "$1"

@@ -190,6 +190,24 @@ def test_without_a_leader_an_allowed_update_removes_no_server(tmp_path: Path, af
     assert run(tmp_path, after, allowed=True)[0] == code
 
 
+@pytest.mark.parametrize("calls", range(1, 8))
+def test_an_allowed_update_goes_on_although_the_last_server_crashes_between_two_calls(tmp_path, calls):
+    code, said, _ = preflight(tmp_path, dead=[1, 2], crashing=[0, 1, 2], allowed=True, calls_left={0: calls})
+    assert code == 0, said
+
+
+def test_another_server_is_asked_after_the_first_one_has_crashed(tmp_path):
+    code, _, calls = preflight(tmp_path, before=7, after=5, dead=[2], leader=1, allowed=True, calls_left={0: 3})
+    assert (code, calls) == (0, ["consul-6 leaves", "consul-5 leaves"])
+
+
+@pytest.mark.parametrize("calls", [4, 5], ids=["before the leader is known", "after"])
+def test_a_crash_between_two_calls_lets_no_voter_go(tmp_path, calls):
+    # The servers that are to go have no pods, so only the answers of the others tell of them.
+    code, _, changes = preflight(tmp_path, before=5, after=3, dead=[3, 4], allowed=True, calls_left={0: calls})
+    assert (code != 0, changes) == (True, [])
+
+
 def test_without_servers_there_is_no_cluster_to_protect(tmp_path: Path) -> None:
     code, said, calls = preflight(tmp_path, voters=[])
     assert (code, calls) == (0, [])
