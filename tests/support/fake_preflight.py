@@ -94,7 +94,7 @@ esac
         **{
             f"*-{server}.*/agent/self": f"""echo '{{"Meta": {{"{key}": ""}}}}'""" for server, key in without_log.items()
         },
-        "*/status/peers": """echo '["10.96.0.1:8300"]'""",
+        "*/status/peers": f"echo '{[*raft]}'",
         "*/autopilot/configuration?stale": f"""echo '{{"MinQuorum": {before if quorum is None else quorum}}}'""",
         "*/autopilot/state": autopilot_state(f"cat {folder}/server-* | {doubted}"),
     }

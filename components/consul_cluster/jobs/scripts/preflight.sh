@@ -37,12 +37,12 @@ peers_at() (
     call status/peers --max-time 3 "$@"
 )
 
-# `look_at SERVER`: print `member` if the server belongs to a cluster, `new` if it never did, `down` if its pod runs no agent,
-# `none` if it has no pod, or else what went wrong.
+# `look_at SERVER`: print `member of N` if the server belongs to a cluster of N servers, `new` if it never did, `down` if its pod runs
+# no agent, `none` if it has no pod, or else what went wrong.
 look_at() {
     local said domain
     if said=$(peers_at "$(url_of "$1")" 2>&1); then
-        pick "$said" 'if length == 0 then "new" else "member" end'
+        pick "$said" 'if length == 0 then "new" else "member of \(length)" end'
         return
     fi
     # Unlike curl, `consul` tells a name that does not exist from a DNS server that fails or refuses. It gets the absolute name:
@@ -68,7 +68,7 @@ look_at_all() {
 # `use_member SEEN`: let all calls go to the first server that belongs to a cluster. Fail if there is none.
 use_member() {
     local member
-    member=$(echo "$1" | grep -m 1 ' member$') && CONSUL_HTTP_ADDR=$(url_of "${member%% *}")
+    member=$(echo "$1" | grep -m 1 ' member of [0-9]*$') && CONSUL_HTTP_ADDR=$(url_of "${member%% *}")
 }
 
 # Print how many servers were declared when the health check last ran; 0 if it never did. It stores the number, which is odd, as
@@ -88,7 +88,7 @@ unready_servers() {
         def is_added: $before > 0 and (split("-") | last | tonumber) >= $before;
         ([$seen | split("\n")[] | capture("(?<key>[^ ]+) (?<value>.*)")] | from_entries) as $seen
         | ((env.SERVERS | split(" ")[]) as $name | (map(select(.name == $name)) | max_by(.votes)) as $server
-            | select(if $server.votes then ($server.healthy and $seen[$name] == "member") else ($name | is_added) end | not)
+            | select(if $server.votes then ($server.healthy and ($seen[$name] | startswith("member of "))) else ($name | is_added) end | not)
             | "\($name) is not a healthy voter (in Raft: \(($server | values | role) // "no"); asked itself: \($seen[$name]))"),
           (.[] | select(.name == "unknown" and .votes) | "The leader knows no name of the \(role) \(.id)")'
 }
@@ -99,7 +99,7 @@ restarts_first() {
     local last="${SERVERS##* }"
     case $1 in
     "$last is not "*"asked itself: down)") ;;
-    "$last is not "*"asked itself: member)")
+    "$last is not "*"asked itself: member of "*)
         holds "$(request "$(url_of "$last")/v1/agent/self" --max-time 3 2>/dev/null)" '.Meta | has("restarted")' || return
         ;;
     *) return 1 ;;
@@ -231,7 +231,7 @@ may_leave() {
     found=$(raft_servers) || return
     voters=$(pick "$found" --arg name "$1" 'map(select(.votes and .name != $name)) | sort_by(.name)')
     for name in $(pick "$voters" '.[] | select(.healthy).name'); do
-        [ "$(look_at "$name")" != member ] || healthy=$((healthy + 1)) successor=${successor:-$name}
+        ! look_at "$name" | grep -q '^member of ' || healthy=$((healthy + 1)) successor=${successor:-$name}
     done
     [ "$healthy" -ge "$(majority "$(pick "$voters" length)")" ] ||
         fail "Of the $(pick "$voters" length) voters that would remain, only $healthy are healthy"
@@ -271,41 +271,40 @@ remove_servers() {
 }
 
 # `keep_servers SEEN`: without a leader, a restart takes no quorum. But no server can leave Raft, so none may be removed.
-# Ask every server that has a pod, because one that crashes again and again may have stopped or started after the look.
+# A server that crashes again and again may have stopped after the look, so no further call must succeed.
 keep_servers() {
-    local name peers before
-    for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do
-        CONSUL_HTTP_ADDR=$(url_of "$name")
-        peers=$(peers_at "$CONSUL_HTTP_ADDR" 2>/dev/null) || peers='[]'
-        before=$(declared_before 2>/dev/null) || before=0
-        among "$name" "$SERVERS" && [ "$before" -le "$(server_count)" ] && [ "$(pick "$peers" length)" -le "$(server_count)" ] ||
-            fail "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)." \
-                "Servers in Raft: $peers" "$1"
-    done
+    local name peers before=0 undeclared=''
+    for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do among "$name" "$SERVERS" || undeclared=yes; done
+    peers=$(echo "$1" | sed -n 's/^[^ ]* member of //p' | sort | tail -n 1)
+    ! use_member "$1" || before=$(declared_before 2>/dev/null) || before=0
+    [ -z "$undeclared" ] && [ "$before" -le "$(server_count)" ] && [ "${peers:-0}" -le "$(server_count)" ] ||
+        fail "Without a leader, no server can leave Raft: set serverReplicas back. Before, it was $before (0: unknown)." \
+            "$(echo "$1" | sort -u)"
 }
 
 # `go_on SEEN [repair]`: take the steps that follow the wait for the servers. In a repair, the last server is down.
 go_on() {
-    local memory found
-    use_member "$1" || { keep_servers "$1"; echo "No server reports a cluster."; return; }
+    local seen="$1" memory found
+    use_member "$seen" || { keep_servers "$seen"; echo "No server reports a cluster."; return; }
     # It runs while the members' answers about their keys travel by gossip.
     check_memory &
     memory=$!
     # A server that crashes again and again can stay a member that never answers. Its repair needs no answer if the keys stay.
     { [ "$2" = repair ] && file_has_declared_keys; } || check_keys
     wait "$memory" || exit
-    # In a degraded cluster, the member in use may have crashed by this time.
-    [ "$ALLOW_DEGRADED" = false ] || use_member "$(look_at_all)"
+    if [ "$ALLOW_DEGRADED" = true ]; then
+        # The member in use may have crashed by this time. Prefer one from a new look, and keep what the first look has shown.
+        seen=$(look_at_all; echo "$seen")
+        use_member "$seen"
+    fi
     if found=$(elected); then
         check_version "$found"
         (remove_servers "$found") && return
-        # If no voter is to go, only a change of autopilot's settings has failed. The health check sets them too.
+        # The leader may be lost. If no voter is to go, only autopilot's settings are missing, and the health check sets them.
         [ "$ALLOW_DEGRADED" = true ] && [ -z "$(leaving "$found")" ] || exit 1
-        echo "allowDegraded is true, so the update goes on."
-    else
-        [ "$ALLOW_DEGRADED" = true ] || fail "The cluster has lost its leader."
-        keep_servers "$1"
     fi
+    [ "$ALLOW_DEGRADED" = true ] || fail "The cluster has lost its leader."
+    keep_servers "$seen"
 }
 
 update() {
