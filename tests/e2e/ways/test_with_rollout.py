@@ -1,4 +1,4 @@
-"""A failed rollout, and agents that crash."""
+"""A failed rollout, a failed Job, and agents that crash."""
 
 import time
 
@@ -79,6 +79,15 @@ def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul
     with stack.configured(bad), hurried(stack, 75), nothing_lost(stack, consul):
         assert "'consul-client' timed out waiting to be Ready" in failed_update(stack, "--skip-preview")
     assert [*stack.outputs()["serviceTokens"]] == ["shop"]
+    stack.up()
+    check_outputs(stack, consul)
+
+
+def test_a_failed_acl_job_deletes_nothing(stack, consul, changed):
+    consul.consul("intention", "create", "web", "cache")
+    with stack.configured(changed | {"intentions": {"cache": ["api"]}}), nothing_lost(stack, consul):
+        assert "this stack did not write them" in failed_update(stack, "--continue-on-error")
+    consul.consul("config", "delete", "-kind=service-intentions", "-name=cache")
     stack.up()
     check_outputs(stack, consul)
 
