@@ -217,7 +217,7 @@ check_memory() {
 }
 
 elected() { retry "$ELECTION_SECONDS" "There is no leader" raft_servers; }
-configure() { timeout 15 consul operator autopilot set-config "$1" || fail "Autopilot's configuration could not be changed"; }
+configure() { timeout 15 consul operator autopilot set-config "$1" >/dev/null || fail "Autopilot's configuration could not be changed"; }
 
 # `leaving SERVERS`: print the voters that are to go: those that are not healthy first, then the highest ordinal.
 leaving() {
@@ -300,8 +300,10 @@ go_on() {
     if found=$(elected); then
         check_version "$found"
         (remove_servers "$found") && return
-        # The leader may be lost. If no voter is to go, only autopilot's settings are missing, and the health check sets them.
-        [ "$ALLOW_DEGRADED" = true ] && [ -z "$(leaving "$found")" ] || exit 1
+        [ -z "$(leaving "$found")" ] || fail "No server was deleted. A server can leave Raft only while the others keep a leader:" \
+            "bring the missing servers back and run pulumi up again, or set serverReplicas back."
+        # The leader may be lost. Only autopilot's settings are missing, and the health check sets them.
+        [ "$ALLOW_DEGRADED" = true ] || exit 1
     fi
     [ "$ALLOW_DEGRADED" = true ] || fail "The cluster has lost its leader."
     keep_servers "$seen"

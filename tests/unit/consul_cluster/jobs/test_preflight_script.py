@@ -205,8 +205,9 @@ def test_another_server_is_asked_after_the_first_one_has_crashed(tmp_path):
 def test_a_crash_between_two_calls_lets_no_voter_go(tmp_path, calls):
     # The servers that are to go have no pods, so only the answers of consul-0 tell of them.
     others = {"dead": [1, 2, 3, 4], "crashing": [0, 1, 2]}
-    code, _, changes = preflight(tmp_path, before=5, after=3, allowed=True, calls_left={0: calls}, **others)
+    code, said, changes = preflight(tmp_path, before=5, after=3, allowed=True, calls_left={0: calls}, **others)
     assert (code, changes) == (1, [])
+    assert "set serverReplicas back" in said
 
 
 def test_without_servers_there_is_no_cluster_to_protect(tmp_path: Path) -> None:
