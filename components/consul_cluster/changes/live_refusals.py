@@ -60,8 +60,8 @@ def forgotten_alias(naming: Naming, old_urn: str) -> str:
     """Return the message for a cluster that has another URN than in the state, and no alias."""
     return (
         f"The cluster {naming.name} in the namespace {naming.namespace} has another parent than in the stack's state, "
-        f"and no alias: {_FORGOTTEN_ALIAS.reason}. {_FORGOTTEN_ALIAS.way}. If this is a second cluster, in another "
-        f"Kubernetes cluster, Pulumi 3.269 or later must be able to reach it. The old URN: {old_urn}"
+        f"and no alias: {_FORGOTTEN_ALIAS.reason}. {_FORGOTTEN_ALIAS.way}. The old URN: {old_urn}\n"
+        "For a second Consul cluster on another Kubernetes, use Pulumi 3.269 or later, which must reach that Kubernetes"
     )
 
 
