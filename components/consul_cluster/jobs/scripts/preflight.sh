@@ -271,7 +271,7 @@ remove_servers() {
 }
 
 # `keep_servers SEEN`: without a leader, a restart takes no quorum. But no server can leave Raft, so none may be removed.
-# A server that crashes again and again may have stopped after the look, so no further call must succeed.
+# A server that crashes again and again may have stopped after the look, so the decision needs no further answer.
 keep_servers() {
     local name peers before=0 undeclared=''
     for name in $(echo "$1" | grep -Ev ' (none|new)$' | cut -d ' ' -f 1); do among "$name" "$SERVERS" || undeclared=yes; done
