@@ -82,7 +82,7 @@ else
 endif
 
 .PHONY: programs
-programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/programs with the real programs; needs micromamba and Maven
+programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/how-to/programs with the real programs; needs micromamba and Maven
 	@$(RUN_AREAS) programs
 
 .PHONY: lint
@@ -97,7 +97,7 @@ docs: $(INSTALLED) ## Generate the reference pages and Pulumi.yaml's settings
 	@$(VENV)/python -m tools.reference
 
 .PHONY: bench
-bench: tools checkers ## Measure, and print the tables of docs/benchmarks.md and docs/capacity.md
+bench: tools checkers ## Measure, and print the tables of docs/reference/benchmarks.md and docs/reference/capacity.md
 	$(VENV)/python -m tools.bench
 
 ##@ Prepare

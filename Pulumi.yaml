@@ -9,7 +9,7 @@ runtime:
 options:
   refresh: always
 # generated: settings
-# Do not edit: `make docs` writes this block from the settings; docs/settings.md says more.
+# Do not edit: `make docs` writes this block from the settings; docs/reference/settings.md says more.
 # Only strings have a type here. The engine checks types before the program runs, and its error does not name the value.
 config:
   environment:

@@ -24,7 +24,7 @@ from tools.toolchain.part_kinds import DebianPart, GoPart, Part
 
 GIB = 2**30
 BUILD_DISK_GIB = 12
-"""What the first build needs at most at one time (docs/toolchain.md)."""
+"""What the first build needs at most at one time (docs/reference/toolchain.md)."""
 CLUSTER_DISK_GIB = 3
 """What the local Kubernetes with the stack dev needs."""
 MEMORY_GIB = 5.5

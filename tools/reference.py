@@ -18,7 +18,7 @@ from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry, Settings
 
-CONTRACT = "docs/outputs-contract.json"
+CONTRACT = "docs/reference/outputs-contract.json"
 COMMAND = "make docs"
 
 _ROOT = Path(__file__).parent.parent
@@ -31,7 +31,7 @@ class GenerationError(Exception):
 
 
 def settings_table(entries: Iterable[Entry]) -> str:
-    """Return the Markdown table of docs/settings.md."""
+    """Return the Markdown table of docs/reference/settings.md."""
     rows = [
         (f"`{entry.key}`", _default(entry), entry.setting.purpose, entry.setting.allowed, entry.setting.change.effect)
         for entry in entries
@@ -51,14 +51,14 @@ def config_block(entries: Iterable[Entry]) -> str:
             "default": "" if entry.required else entry.default_value(),
         }
     return (
-        f"# Do not edit: `{COMMAND}` writes this block from the settings; docs/settings.md says more.\n"
+        f"# Do not edit: `{COMMAND}` writes this block from the settings; docs/reference/settings.md says more.\n"
         "# Only strings have a type here. The engine checks types before the program runs, and its error does not name "
         "the value.\n" + yaml.safe_dump({"config": config}, sort_keys=False, allow_unicode=True, width=1000).rstrip()
     )
 
 
 def outputs_table(outputs: Iterable[OutputSpec]) -> str:
-    """Return the Markdown table of docs/outputs.md."""
+    """Return the Markdown table of docs/reference/outputs.md."""
     rows = [
         (
             f"`{output.name}`",
@@ -71,7 +71,7 @@ def outputs_table(outputs: Iterable[OutputSpec]) -> str:
 
 
 def refusals_table() -> str:
-    """Return the Markdown table of docs/security.md."""
+    """Return the Markdown table of docs/explanation/security.md."""
     rows = [(row.change, row.reason, row.way) for row in (*REFUSALS, *LIVE_REFUSALS)]
     table = _table(("change", "why it is refused", "what to do"), rows)
     return re.sub(r"docs/(operations/\w+|platform|own-ca)\.md", r"[\1](\1.md)", table)
@@ -115,9 +115,9 @@ def rendered_files(root: Path) -> dict[str, str]:
     entries, outputs = Settings.entries(), output_specs()
     sections: dict[str, tuple[str, Callable[[], str]]] = {
         "Pulumi.yaml": ("settings", lambda: config_block(entries)),
-        "docs/settings.md": ("settings", lambda: settings_table(entries)),
-        "docs/outputs.md": ("outputs", lambda: outputs_table(outputs)),
-        "docs/security.md": ("refusals", refusals_table),
+        "docs/reference/settings.md": ("settings", lambda: settings_table(entries)),
+        "docs/reference/outputs.md": ("outputs", lambda: outputs_table(outputs)),
+        "docs/explanation/security.md": ("refusals", refusals_table),
     }
     rendered: dict[str, str] = {}
     for path, (name, render) in sections.items():

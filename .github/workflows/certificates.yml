@@ -1,6 +1,6 @@
 # Alarm for certificates: Pulumi renews certificates only when it runs. This workflow previews each stack, and fails if the
 # preview has a change: a renewal is due, or the stack differs from main. If it fails, start the workflow Up by hand. It also
-# fails if the stack has your own CA and you must renew it (docs/own-ca.md).
+# fails if the stack has your own CA and you must renew it (docs/how-to/own-ca.md).
 name: Certificates
 
 on:
@@ -12,7 +12,7 @@ permissions:
   contents: read
 
 jobs:
-  # Restart the 60 days after which GitHub disables this schedule (docs/pr-checks.md).
+  # Restart the 60 days after which GitHub disables this schedule (docs/how-to/pr-checks.md).
   stay-enabled:
     runs-on: ubuntu-latest
     permissions:

@@ -1,5 +1,5 @@
 # Release main: write the version into CHANGELOG.md, pyproject.toml and the documentation, tag the commit, and publish the
-# notes. `pip install` and `pulumi package add` find the component by the tag (docs/other-languages.md).
+# notes. `pip install` and `pulumi package add` find the component by the tag (docs/how-to/other-languages.md).
 name: Release
 
 on:

@@ -1,5 +1,5 @@
 # Update the stacks in the backend to main: a preview, the approval, and an update that does what the preview showed
-# (docs/pr-checks.md). The stack dev is not one of them: each developer has a local one.
+# (docs/how-to/pr-checks.md). The stack dev is not one of them: each developer has a local one.
 name: Up
 
 on:

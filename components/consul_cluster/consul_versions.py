@@ -1,6 +1,6 @@
 """What depends on the version of Consul: its security fixes, and the Envoys that it accepts. Pure.
 
-A version is what `tag_version` returns; it is empty if it is not known. The sources are in docs/versions.md.
+A version is what `tag_version` returns; it is empty if it is not known. The sources are in docs/reference/versions.md.
 """
 
 import re
@@ -14,7 +14,7 @@ MAINTAINED = (2, 1)
 """The oldest minor version that gets security fixes. It also requires a token for the mesh's private keys."""
 
 PATCHED = (2, 1, 1)
-"""The oldest version that has the fixes of all advisories in docs/security.md."""
+"""The oldest version that has the fixes of all advisories in docs/explanation/security.md."""
 
 # The oldest Envoy that a version of Consul lists, the newest Consul first.
 _OLDEST_ENVOYS = {(2, 1): (1, 37), (2, 0): (1, 35)}
@@ -40,7 +40,7 @@ def unmaintained_warning(image: str) -> str | None:
     unmaintained = "gets no more security fixes, and " if version < MAINTAINED else ""
     return (
         f"Consul {dotted(version)} {unmaintained}has vulnerabilities that {dotted(PATCHED)} fixes: "
-        "docs/security.md, Advisories"
+        "docs/explanation/security.md, Advisories"
     )
 
 

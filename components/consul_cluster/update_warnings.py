@@ -38,7 +38,7 @@ def warnings(
     if settings.would_expose_keys and not settings.closes_connect_api:
         yield (
             f"{PROJECT}:connectNativeApi: with `open`, callers without a token can read the mesh's private keys: "
-            "docs/security.md, Advisories"
+            "docs/explanation/security.md, Advisories"
         )
     yield from expiring_cas(given, now + timedelta(hours=settings.certificate_renewal_hours))
     if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
@@ -49,7 +49,7 @@ def warnings(
     if update.left_mesh:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there, "
-            "and the mesh sends them no calls. If there still are such pods, see docs/mesh.md, Leave the mesh"
+            "and the mesh sends them no calls. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
         )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

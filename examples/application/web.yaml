@@ -1,4 +1,4 @@
-# Two instances of the service `web`, for a namespace in `clientNamespaces`: docs/applications.md
+# Two instances of the service `web`, for a namespace in `clientNamespaces`: docs/how-to/addons/applications.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: web }

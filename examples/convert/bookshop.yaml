@@ -1,4 +1,4 @@
-# A bookshop of four services at one port, as input for `consul-cluster convert`: docs/convert.md
+# A bookshop of four services at one port, as input for `consul-cluster convert`: docs/how-to/convert.md
 apiVersion: v1
 kind: ConfigMap
 metadata: { name: bookshop }

@@ -1,4 +1,4 @@
-# Values for HashiCorp's Helm chart, as input for `consul-cluster convert`: docs/convert.md
+# Values for HashiCorp's Helm chart, as input for `consul-cluster convert`: docs/how-to/convert.md
 global:
   name: consul
   datacenter: dc1

@@ -4,7 +4,7 @@
 #   pulumi stack init dev
 #   pulumi up
 #
-# See docs/other-languages.md.
+# See docs/how-to/other-languages.md.
 name: consul-from-go
 description: A Consul cluster, declared in Go
 runtime: go

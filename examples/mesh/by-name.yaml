@@ -1,4 +1,4 @@
-# A pod that calls `db` of shop.yaml by its usual name: docs/upstreams.md
+# A pod that calls `db` of shop.yaml by its usual name: docs/how-to/addons/upstreams.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: report }

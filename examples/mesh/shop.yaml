@@ -1,4 +1,4 @@
-# Two services in the mesh, of which `web` calls `db`, for a namespace in `meshNamespaces`: docs/mesh.md
+# Two services in the mesh, of which `web` calls `db`, for a namespace in `meshNamespaces`: docs/how-to/addons/mesh.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: db }

@@ -1,5 +1,5 @@
 # The chart's programs log in to Consul by the names of their ServiceAccounts, whatever the namespace. This policy keeps these
-# names to the chart's namespace. It needs Kubernetes 1.30. See docs/official-chart.md.
+# names to the chart's namespace. It needs Kubernetes 1.30. See docs/how-to/addons/official-chart.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: { name: consul-gateways-reserved-names }

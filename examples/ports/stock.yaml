@@ -1,4 +1,4 @@
-# A service with two ports in the mesh and an open one, and its caller: docs/ports.md
+# A service with two ports in the mesh and an open one, and its caller: docs/how-to/addons/ports.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: stock }

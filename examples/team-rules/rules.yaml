@@ -1,4 +1,4 @@
-# The rules for the services of examples/mesh/shop.yaml: docs/team-rules.md
+# The rules for the services of examples/mesh/shop.yaml: docs/how-to/addons/team-rules.md
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,4 +1,4 @@
-# Two services on the same port, of which `front` calls `back` by its Service: docs/transparent-proxy.md
+# Two services on the same port, of which `front` calls `back` by its Service: docs/how-to/addons/transparent-proxy.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: back }

@@ -4,7 +4,7 @@
 #   pulumi stack init dev
 #   pulumi up
 #
-# See docs/other-languages.md.
+# See docs/how-to/other-languages.md.
 name: consul-from-typescript
 description: A Consul cluster, declared in TypeScript
 runtime: nodejs

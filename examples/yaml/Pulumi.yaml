@@ -8,7 +8,7 @@
 #   pulumi up                      # https://consul-yaml.localhost:18443, or the port that `devcluster up` prints
 #   pulumi destroy
 #
-# See docs/other-languages.md.
+# See docs/how-to/other-languages.md.
 name: consul-from-yaml
 description: A Consul cluster, declared in YAML
 runtime: yaml

@@ -13,7 +13,7 @@ from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import PROJECT_DIR, Stack
 
-PAGE = PROJECT_DIR / "docs" / "access.md"
+PAGE = PROJECT_DIR / "docs/how-to/access.md"
 NAMESPACE = "secrets"
 VAULT = {
     "keys": {"vault/": "write", "vault/audit/": "deny"},

@@ -45,7 +45,7 @@ def test_a_token_that_was_made_by_hand_stays_and_lost_tokens_are_made_again(stac
     consul.consul("acl", "token", "create", f"-description={by_hand}", "-service-identity=web")
     try:
         assert "Consul lacks 7 of the " in consul_cluster(stack, "status", stack.name, check=False)
-        # As docs/operations/rotate.md says.
+        # As docs/how-to/operations/rotate.md says.
         stack.up("--target-replace", "**Job::consul-acl")
         after = json.loads(consul.consul("acl", "token", "list", "-format=json"))
         assert lost | {by_hand} <= {token["Description"] for token in after}

@@ -78,7 +78,9 @@ def test_refusals_change_nothing_and_a_restore_brings_entries_back(
 
     entry = json.loads(consul.consul("config", "read", "-kind=service-intentions", "-name=cache"))
     # The manual's command, with Python for jq.
-    function = re.findall(r"exec -i consul-0 -- (.*) \"\$@\"", (PROJECT_DIR / "docs" / "intentions.md").read_text())[0]
+    function = re.findall(
+        r"exec -i consul-0 -- (.*) \"\$@\"", (PROJECT_DIR / "docs/how-to/addons/intentions.md").read_text()
+    )[0]
     marked = json.dumps(entry | {"Meta": {"managed-by": "consul-cluster"}})
     consul.run("consul-0", *function.split(), "config", "write", "-", stdin=marked)
     update(stack, changed)

@@ -1,4 +1,4 @@
-"""What `consul-cluster convert` prints runs without an edit: docs/convert.md."""
+"""What `consul-cluster convert` prints runs without an edit: docs/how-to/convert.md."""
 
 import subprocess
 import sys

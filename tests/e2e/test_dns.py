@@ -139,7 +139,7 @@ def test_the_documented_blocks_work_in_coredns_and_in_a_nodes_cache(
     names.configure(SETTINGS | {"clusterDns": "manual"})
     names.up()
     address = names.outputs()["dnsAddress"].removesuffix(":53")
-    page = (PROJECT_DIR / "docs" / "dns.md").read_text().replace("10.96.80.103", address)
+    page = (PROJECT_DIR / "docs/how-to/addons/dns.md").read_text().replace("10.96.80.103", address)
     for_coredns, for_cache = re.findall(r"```\n(consul:53 .*?)```", page, re.DOTALL)
     assert for_coredns == names.outputs()["corednsBlock"]
     write_corefile(system, for_coredns + corefile(system))

@@ -1,4 +1,4 @@
-"""What visitors and services get from the gateways: docs/gateways.md and docs/tracing.md."""
+"""What visitors and services get from the gateways: docs/how-to/addons/gateways.md and docs/how-to/addons/tracing.md."""
 
 import json
 import re
@@ -26,7 +26,9 @@ from tools.bench.usage import next_usage
 NAMESPACE, DEPLOYMENT = "traffic", "consul-public-gateway"
 DOOR, VENDOR = f"{DEPLOYMENT}.{NAMESPACE}", "vendor.tracing.svc.cluster.local"
 
-_PAGE = (PROJECT_DIR / "docs" / "gateways.md").read_text().replace("billing.example.com:443", f"{VENDOR}:8080")
+_PAGE = (
+    (PROJECT_DIR / "docs/how-to/addons/gateways.md").read_text().replace("billing.example.com:443", f"{VENDOR}:8080")
+)
 _, BETA_ROUTE, BETA_NAME, OUTBOUND, _, SIZE = (
     yaml.safe_load(example.replace("billing.example.com", VENDOR).replace("consul-cluster:", ""))
     for example in re.findall("```yaml(.*?)```", _PAGE, re.DOTALL)

@@ -1,4 +1,4 @@
-"""Calls enter the mesh by an API gateway, and leave it by the terminating gateway: docs/gateways.md."""
+"""Calls enter the mesh by an API gateway, and leave it by the terminating gateway: docs/how-to/addons/gateways.md."""
 
 from collections.abc import Callable, Iterator
 from typing import Any

@@ -18,7 +18,7 @@ from tests.support.pods import IDLE, pod, running
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
-OUTPUTS_PAGE = PROJECT_DIR / "docs" / "outputs.md"
+OUTPUTS_PAGE = PROJECT_DIR / "docs/reference/outputs.md"
 LOGIN = (
     "consul login -method=shop_web -token-sink-file=/tmp/token "
     "-bearer-token-file=/var/run/secrets/kubernetes.io/serviceaccount/token"

@@ -1,4 +1,4 @@
-"""The data of another Consul cluster moves to the stack's cluster, with the commands in docs/migration.md."""
+"""The data of another Consul cluster moves to the stack's cluster, with the commands in docs/how-to/migration.md."""
 
 import json
 import re
@@ -26,8 +26,8 @@ ENTRIES = [
 
 
 def run(stack: Stack, folder: Path, *texts: str) -> None:
-    """Run the commands in docs/migration.md that contain these texts; each must succeed."""
-    blocks = re.findall("```sh\n(.*?)```", (PROJECT_DIR / "docs" / "migration.md").read_text(), re.DOTALL)
+    """Run the commands in docs/how-to/migration.md that contain these texts; each must succeed."""
+    blocks = re.findall("```sh\n(.*?)```", (PROJECT_DIR / "docs/how-to/migration.md").read_text(), re.DOTALL)
     commands = "".join(block for text in texts for block in blocks if text in block)
     script = commands.replace("consul-prod", E2E_NAMESPACE)
     subprocess.run(["bash", "-ec", script], cwd=folder, env=stack.environment, check=True, timeout=60)

@@ -228,8 +228,8 @@ def test_every_agent_answers_with_the_documented_configuration(scraper: Scraper)
 
 
 def documented() -> dict[str, Any]:
-    """Return the configuration in docs/monitoring.md, for the namespace of the tests."""
-    (text,) = re.findall("```yaml\n(.*?)```", (PROJECT_DIR / "docs" / "monitoring.md").read_text(), re.DOTALL)
+    """Return the configuration in docs/how-to/addons/monitoring.md, for the namespace of the tests."""
+    (text,) = re.findall("```yaml\n(.*?)```", (PROJECT_DIR / "docs/how-to/addons/monitoring.md").read_text(), re.DOTALL)
     return yaml.safe_load(text.replace("names: [consul]", f"names: [{E2E_NAMESPACE}]"))
 
 

@@ -1,4 +1,4 @@
-"""The programs of docs/programs work as their pages say, also while Consul restarts. One stack serves them all."""
+"""The programs of docs/how-to/programs work as their pages say, also while Consul restarts. One stack serves them all."""
 
 import json
 import shlex

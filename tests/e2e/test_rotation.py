@@ -83,7 +83,7 @@ def test_one_command_rotates_to_the_users_own_ca(
         trust.load_verify_locations(cadata=both)
         load.trust(both)
         assert consul.uids() == agents
-        # As docs/operations/rotate.md advises if somebody has changed the gossip keys.
+        # As docs/how-to/operations/rotate.md advises if somebody has changed the gossip keys.
         stack.up("--target-replace", "**Job::consul-health")
         with writes(stack, consul):
             printed = consul_cluster(stack, *rotate(stack, "ca"))

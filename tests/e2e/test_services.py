@@ -1,4 +1,4 @@
-"""Annotated Services and external services are in the catalog: docs/services.md."""
+"""Annotated Services and external services are in the catalog: docs/how-to/addons/services.md."""
 
 import json
 import time

@@ -1,4 +1,4 @@
-"""Applications call their upstreams by the names of Kubernetes' Services: docs/upstreams.md."""
+"""Applications call their upstreams by the names of Kubernetes' Services: docs/how-to/addons/upstreams.md."""
 
 import json
 from collections.abc import Iterator

@@ -127,7 +127,7 @@ def test_a_misspelled_node_is_taken_back(cluster: LocalKubernetes, tmp_path: Pat
         stack.configure(settings)
         if environment == "production":
             assert "protect" in stack.preview(check=False)
-            # As docs/operations/scale.md says.
+            # As docs/how-to/operations/scale.md says.
             for item in stack.deployment():
                 if re.search("data-consul-[34]$", item["urn"]):
                     stack.pulumi("state", "unprotect", item["urn"], "--yes")

@@ -1,4 +1,4 @@
-"""Ordinary workloads get the results of docs/workloads.md, and `consul-cluster explain` names what fails."""
+"""Ordinary workloads get the results of docs/how-to/addons/workloads.md, and `consul-cluster explain` names what fails."""
 
 import json
 import re
@@ -24,7 +24,7 @@ from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 NAMESPACE = "consul"
-PAGE = (PROJECT_DIR / "docs" / "workloads.md").read_text()
+PAGE = (PROJECT_DIR / "docs/how-to/addons/workloads.md").read_text()
 UPSTREAMS = {"api": 9000, "slow": 9001, "hasty": 9002, "db-0": 9003, "closed": 9004}
 RESOURCES = {"requests": {"cpu": "50m", "memory": "64Mi"}, "limits": {"cpu": "400m", "memory": "64Mi"}}
 

@@ -145,7 +145,7 @@ def test_the_temporary_agent_accepts_what_consul_lists(agent: Agent) -> None:
 
 
 def test_the_examples_of_the_manual_are_accepted(agent: Agent) -> None:
-    blocks = (PROJECT_DIR / "docs" / "intentions.md").read_text().split("```yaml\n")[1:]
+    blocks = (PROJECT_DIR / "docs/how-to/addons/intentions.md").read_text().split("```yaml\n")[1:]
     examples = [yaml.safe_load(block.partition("```")[0]) for block in blocks]
     assert agent.applied(**{key.partition(":")[2]: value for each in examples for key, value in each.items()})
 

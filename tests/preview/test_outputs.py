@@ -1,4 +1,4 @@
-"""The names, types and secrecy of the outputs in the real engine's state match docs/outputs-contract.json."""
+"""The names, types and secrecy of the outputs in the real engine's state match docs/reference/outputs-contract.json."""
 
 from typing import Any
 

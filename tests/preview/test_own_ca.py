@@ -57,7 +57,7 @@ def test_the_page_shows_how_to_make_a_ca(stack: Stack, tmp_path: Path) -> None:
     root = ca("Example Root")
     (tmp_path / "root.pem").write_text(root.pem)
     (tmp_path / "root-key.pem").write_text(root.key)
-    (command,) = re.findall("```sh\n(openssl .*?)```", (PROJECT_DIR / "docs" / "own-ca.md").read_text(), re.DOTALL)
+    (command,) = re.findall("```sh\n(openssl .*?)```", (PROJECT_DIR / "docs/how-to/own-ca.md").read_text(), re.DOTALL)
     subprocess.run(["bash", "-e", "-c", command], cwd=tmp_path, capture_output=True, check=True)
     stack.set_own_ca(1, (tmp_path / "chain.pem").read_text(), (tmp_path / "ca-key.pem").read_text())
     stack.preview()

@@ -60,7 +60,7 @@ def test_python(stack: Stack, tmp_path: Path) -> None:
     """The program in the documentation declares the same resources as the stack."""
     generate("python", tmp_path / SDK)
     install(tmp_path / SDK, tmp_path / "venv")
-    page = (PROJECT_DIR / "docs" / "other-languages.md").read_text()
+    page = (PROJECT_DIR / "docs/how-to/other-languages.md").read_text()
     (program,) = re.findall(r"^```python\n(.*?)^```", page, re.DOTALL | re.MULTILINE)
     (tmp_path / "__main__.py").write_text(program)
     runtime = {"name": "python", "options": {"virtualenv": "venv"}}

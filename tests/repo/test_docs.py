@@ -72,7 +72,7 @@ def test_the_index_lists_every_page() -> None:
 
 
 def test_the_example_settings_are_valid() -> None:
-    page = (PROJECT_DIR / "docs" / "own-cluster.md").read_text()
+    page = (PROJECT_DIR / "docs/how-to/own-cluster.md").read_text()
     (block,) = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
     config = yaml.safe_load(block)["config"]
     settings = {key.removeprefix("consul-cluster:"): value for key, value in config.items()}

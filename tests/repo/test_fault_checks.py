@@ -1,4 +1,4 @@
-"""The checker of linearizability finds a lost write, and docs/faults.md lists every fault."""
+"""The checker of linearizability finds a lost write, and docs/reference/faults.md lists every fault."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def test_the_checker_finds_a_write_that_was_lost() -> None:
 
 
 def test_the_documentation_lists_every_fault_with_its_aim() -> None:
-    faults = (PROJECT_DIR / "docs" / "faults.md").read_text().partition("\n## ")[0]
+    faults = (PROJECT_DIR / "docs/reference/faults.md").read_text().partition("\n## ")[0]
     _, *lines = (line for line in faults.splitlines() if line.startswith("| "))
     rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines)
     assert [(name, aim.partition(" (")[0]) for name, _, aim, *_ in rows] == [

@@ -1,4 +1,4 @@
-"""The pages of docs/programs. tests/e2e/test_programs.py follows them on a real cluster, in `make programs`."""
+"""The pages of docs/how-to/programs. tests/e2e/test_programs.py follows them on a real cluster, in `make programs`."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""Measure how slow the machine is during a test: docs/testing.md, Behavior and time."""
+"""Measure how slow the machine is during a test: docs/reference/testing.md, Behavior and time."""
 
 import time
 import zlib

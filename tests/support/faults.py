@@ -268,7 +268,7 @@ def client_deleted(*arguments: str) -> Callable[[Scene], object]:
     return lambda scene: scene.consul.kubectl("delete", "pod", used_client(scene), *arguments)
 
 
-# Raft's transfer may need a new connection, which NetworkPolicies refuse a deleted pod: docs/faults.md.
+# Raft's transfer may need a new connection, which NetworkPolicies refuse a deleted pod: docs/reference/faults.md.
 FORCED_DELETION = Fault("leader deleted by force", 0.5, deleted("--force", "--grace-period=0"), hand_over_attempts=4)
 
 # Faults that can also happen while servers restart: `make soak HOURS=n` causes them during changes.

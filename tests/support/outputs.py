@@ -4,10 +4,10 @@ import json
 from pathlib import Path
 from typing import Any, NamedTuple
 
-CONTRACT = Path(__file__).parents[2] / "docs" / "outputs-contract.json"
+CONTRACT = Path(__file__).parents[2] / "docs/reference/outputs-contract.json"
 
 ADVICE = (
-    "The outputs differ from docs/outputs-contract.json. If you added an output, run make docs. A changed name, type "
+    "The outputs differ from docs/reference/outputs-contract.json. If you added an output, run make docs. A changed name, type "
     "or secrecy breaks programs that use the output: restore it, or change the contract by hand and inform the users."
 )
 
@@ -22,7 +22,7 @@ class Promise(NamedTuple):
 
 
 def contract() -> dict[str, Promise]:
-    """Return the contract of docs/outputs-contract.json, by the outputs' names."""
+    """Return the contract of docs/reference/outputs-contract.json, by the outputs' names."""
     written: dict[str, dict[str, Any]] = json.loads(CONTRACT.read_text())
     return {
         name: Promise(frozenset({each["type"], "null"} if each["nullable"] else {each["type"]}), each["secret"])

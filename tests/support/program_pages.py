@@ -1,4 +1,4 @@
-"""The pages of docs/programs: their settings, files and commands, for tests that follow them."""
+"""The pages of docs/how-to/programs: their settings, files and commands, for tests that follow them."""
 
 import re
 from dataclasses import dataclass
@@ -8,7 +8,7 @@ import yaml
 
 from tests.support.stack import PROJECT_DIR
 
-FOLDER = PROJECT_DIR / "docs" / "programs"
+FOLDER = PROJECT_DIR / "docs/how-to/programs"
 
 _BLOCK = re.compile(r"^```(\w+)\n(.*?)^```", re.DOTALL | re.MULTILINE)
 

@@ -1,4 +1,4 @@
-"""Run the programs of docs/programs in pods, as their pages say.
+"""Run the programs of docs/how-to/programs in pods, as their pages say.
 
 The pods run Consul's image, and mount the toolchain's parts from the node, so no program needs an image of its own.
 """

@@ -1,4 +1,4 @@
-"""Watch the programs of docs/programs: their locks, their registrations, and their answers."""
+"""Watch the programs of docs/how-to/programs: their locks, their registrations, and their answers."""
 
 import time
 from collections import Counter

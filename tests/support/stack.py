@@ -109,7 +109,7 @@ class Stack:
         return self._run(*arguments, *options, cwd=self.project, check=check, timeout=timeout, stdin=stdin)
 
     def set_own_ca(self, generation: int, chain: str, key: str) -> None:
-        """Set certificates and a private key (PEM) in the settings, as docs/own-ca.md does."""
+        """Set certificates and a private key (PEM) in the settings, as docs/how-to/own-ca.md does."""
         for setting, kind, text in (("caCertificates", "--plaintext", chain), ("caPrivateKeys", "--secret", key)):
             path = f'{self.project_name}:{setting}["{generation}"]'
             self.pulumi("config", "set", "--path", kind, path, stdin=text)
@@ -186,7 +186,7 @@ class Stack:
         self._run("stack", "init", self.name, cwd=self.folder)
 
     def destroy_protected(self) -> None:
-        """Destroy the stack as docs/operations/teardown.md describes for production."""
+        """Destroy the stack as docs/how-to/operations/teardown.md describes for production."""
         self.pulumi("state", "unprotect", "--all", "--yes")
         self.pulumi("destroy", "--yes", "--skip-preview")
 

@@ -1,4 +1,4 @@
-"""Print the tables of docs/benchmarks.md and docs/capacity.md: `make bench`, or `python -m tools.bench --only mesh`."""
+"""Print the tables of docs/reference/benchmarks.md and docs/reference/capacity.md: `make bench`, or `python -m tools.bench --only mesh`."""
 
 import tempfile
 from enum import StrEnum

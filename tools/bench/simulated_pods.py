@@ -21,7 +21,7 @@ from consul_cluster.consul.agent_config import HTTPS_PORT
 from tools.bench.simulated_envoy import LOST_SECONDS, Proxy, follow, notice_lost_servers
 
 RECONNECT_SECONDS = 20
-"""The setting envoyReconnectSeconds, as docs/capacity.md advises for 1,000 pods."""
+"""The setting envoyReconnectSeconds, as docs/reference/capacity.md advises for 1,000 pods."""
 
 # Those of join.sh.
 _CALL_SECONDS, _LOOK_SECONDS = 15, 30

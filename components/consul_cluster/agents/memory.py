@@ -1,4 +1,4 @@
-"""How an agent stays below its memory limit, and when it needs a higher one: docs/capacity.md. Pure."""
+"""How an agent stays below its memory limit, and when it needs a higher one: docs/reference/capacity.md. Pure."""
 
 from collections.abc import Mapping
 from typing import Any

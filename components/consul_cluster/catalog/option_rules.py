@@ -96,7 +96,7 @@ def option_warnings(*, openshift: bool) -> Iterator[Validation]:
     yield rule(
         f"!variables.transparent || {level} == 'privileged'",
         f"'annotation {MESH}: {TRANSPARENT} needs NET_ADMIN, so Pod Security will refuse the pods. Set the label "
-        f"{label} of the namespace to privileged, or list the upstreams instead: docs/upstreams.md'",
+        f"{label} of the namespace to privileged, or list the upstreams instead: docs/how-to/addons/upstreams.md'",
     )
     if openshift:
         yield rule(

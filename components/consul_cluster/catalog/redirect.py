@@ -1,4 +1,4 @@
-"""The init container that sends a pod's calls to Envoy: docs/transparent-proxy.md. Pure."""
+"""The init container that sends a pod's calls to Envoy: docs/how-to/addons/transparent-proxy.md. Pure."""
 
 from dataclasses import replace
 from typing import Any

@@ -9,15 +9,15 @@ _LOST_STATE = Refusal(
     "the first `pulumi up` of a stack, if the namespace already has a cluster of the same name",
     "the running agents would get new keys and tokens, and could not talk to each other",
     "Choose another namespace; or, if the stack's state is lost, recover it: "
-    "docs/operations/recover.md, Recover a lost state",
+    "docs/how-to/operations/recover.md, Recover a lost state",
 )
 
 _USED_NAMESPACE = Refusal(
     "the first `pulumi up` of a stack, if its namespace exists and something else created it",
     "the stack would deny the connections of all other pods there, and `pulumi destroy` of a development stack would "
     "delete the namespace with everything in it",
-    "Choose another namespace; or set createNamespace to false to share this one: docs/platform.md; or, if the stack's "
-    "state is lost, recover it: docs/operations/recover.md",
+    "Choose another namespace; or set createNamespace to false to share this one: docs/how-to/platform.md; or, if the stack's "
+    "state is lost, recover it: docs/how-to/operations/recover.md",
 )
 _MISSING_NAMESPACE = Refusal(
     "any change, if Kubernetes no longer has the namespace of a cluster that was healthy",
@@ -32,7 +32,7 @@ _FORGOTTEN_ALIAS = Refusal(
 )
 
 LIVE_REFUSALS = (_USED_NAMESPACE, _MISSING_NAMESPACE, _LOST_STATE, _FORGOTTEN_ALIAS)
-"""The kinds of these refusals, for docs/security.md."""
+"""The kinds of these refusals, for docs/explanation/security.md."""
 
 UNCONFIRMED = (
     "The stack's state would record a change as confirmed, although this update has left out the health check or the "

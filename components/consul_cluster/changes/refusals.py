@@ -18,7 +18,7 @@ from consul_cluster.settings.problems import HIDDEN
 
 _NEW_CLUSTER = (
     "Set it back; or create a second stack with the new value in another namespace, move the data there with a "
-    "snapshot (consul-cluster snapshot, docs/operations/restore.md), then the programs that use the cluster, and "
+    "snapshot (consul-cluster snapshot, docs/how-to/operations/restore.md), then the programs that use the cluster, and "
     "destroy this stack"
 )
 
@@ -75,7 +75,7 @@ def _nothing(_compared: Comparison) -> Iterator[Found]:
 
 
 class Refusal(NamedTuple):
-    """A kind of change that is refused: the change as docs/security.md lists it, the reason, and the safe way.
+    """A kind of change that is refused: the change as docs/explanation/security.md lists it, the reason, and the safe way.
 
     `find` yields the changes in a comparison of records. Those in live_refusals are found in other ways.
     """
@@ -110,7 +110,10 @@ def _fixed_settings() -> Iterator[Refusal]:
     for reason, keys in by_reason.items():
         listed = ", ".join(f"`{key}`" for key in keys)
         yield Refusal(
-            listed, reason, "Set it back, or move to a second stack: docs/operations/restore.md", partial(_fixed, keys)
+            listed,
+            reason,
+            "Set it back, or move to a second stack: docs/how-to/operations/restore.md",
+            partial(_fixed, keys),
         )
 
 
@@ -250,8 +253,8 @@ _SKIPPED_CHANGE = "a first number that the previous list does not have, or a lis
 _ONE_STEP = "Change it one step at a time: [1], [1, 2], [2, 1], [2]; or run consul-cluster rotate"
 _TOKEN_KEYS = ", ".join(f"`{setting}`" for setting in TOKEN_SETTINGS)
 _CA_KEY = "a CA's private key, or the subject of your own CA"
-_ROTATE_CA = "rotate the CA, to a new number in caKeys: docs/operations/rotate.md"
-_ROTATE = "rotate it: docs/operations/rotate.md"
+_ROTATE_CA = "rotate the CA, to a new number in caKeys: docs/how-to/operations/rotate.md"
+_ROTATE = "rotate it: docs/how-to/operations/rotate.md"
 
 REFUSALS = (
     Refusal(
@@ -272,7 +275,7 @@ REFUSALS = (
         "`storageNodes`: another node at a position that a server has used",
         "the server of that volume would start without its data",
         "Set it back, and add nodes at the end only. If a node is gone for good, replace it with a new node of the "
-        "same name. If it never existed, remove its server first: docs/operations/scale.md, Take nodes out",
+        "same name. If it never existed, remove its server first: docs/how-to/operations/scale.md, Take nodes out",
         _moved_volumes,
     ),
     Refusal(
@@ -296,7 +299,7 @@ REFUSALS = (
     Refusal(
         "`environment` from production to development",
         "the keys, the volumes and the namespace of a production cluster would lose their protection against deletion",
-        "Set it back; to tear down a production cluster, see docs/operations/teardown.md",
+        "Set it back; to tear down a production cluster, see docs/how-to/operations/teardown.md",
         partial(_value, "environment", "production", "development"),
     ),
     # A server without ACLs calls the others without a token. Enabling ACLs has no such effect.
@@ -321,7 +324,7 @@ REFUSALS = (
     Refusal(
         "`caIssuers`: an issuer added to a generation that stays in `caKeys`, or removed from it",
         "pods that restart before the update ends would not find their certificate",
-        "Set it back; or use the next generation, and rotate the CA: docs/own-ca.md",
+        "Set it back; or use the next generation, and rotate the CA: docs/how-to/own-ca.md",
         _other_signer,
     ),
     Refusal(
@@ -346,7 +349,7 @@ REFUSALS = (
         "`image`: an older version of Consul than the one that runs",
         "an older version may not be able to read the data",
         "Set it back; or use the older version in a second stack, with a snapshot from before the upgrade: "
-        "docs/operations/upgrade.md",
+        "docs/how-to/operations/upgrade.md",
         partial(_version, older=True),
     ),
     Refusal(
@@ -375,4 +378,4 @@ REFUSALS = (
         partial(_new_key, ACL_SEED, "a seed of ACL tokens", _ROTATE),
     ),
 )
-"""Every kind of change that is refused, in the order of docs/security.md."""
+"""Every kind of change that is refused, in the order of docs/explanation/security.md."""

@@ -45,7 +45,7 @@ _XDS_BALANCING_SWITCH = (1, 21, 1)
 # https://github.com/hashicorp/consul/issues/23923
 _RPC_HANDSHAKE_SECONDS = 30
 
-# The routes for Connect-native programs: docs/security.md, Advisories.
+# The routes for Connect-native programs: docs/explanation/security.md, Advisories.
 _CONNECT_API = "/v1/agent/connect/"
 
 # How long servers may have no leader before a script assumes that no majority is left to elect one. With the multiplier
@@ -220,7 +220,7 @@ def default_server_config(settings: Settings) -> dict[str, Any]:
 def default_client_config() -> dict[str, Any]:
     """Return the keys of clients alone for which the cluster's owner may set other values.
 
-    Servers keep a client's cache current, and it still answers when no server does: docs/dns.md. The age applies only
+    Servers keep a client's cache current, and it still answers when no server does: docs/how-to/addons/dns.md. The age applies only
     to prepared queries, which Consul would otherwise never run again (entryExceedsMaxAge in agent/cache/cache.go).
     """
     return {"dns_config": {"use_cache": True, "cache_max_age": "1ms"}}

@@ -1,4 +1,4 @@
-"""The config entries of the gateways, and the settings with which one would not serve: docs/gateways.md. Pure."""
+"""The config entries of the gateways, and the settings with which one would not serve: docs/how-to/addons/gateways.md. Pure."""
 
 from collections.abc import Iterator
 from typing import Any, NamedTuple
@@ -122,7 +122,9 @@ class _Fault(NamedTuple):
 def _missing(settings: Settings, running_image: str) -> Iterator[_Fault]:
     for field in ("api_gateways", "terminating_gateway", "mesh_gateway_address"):
         if getattr(settings, field) and not settings.mesh_namespaces:
-            yield _Fault(field, "", NOT_SHOWN, "a gateway needs a mesh: set meshNamespaces (docs/mesh.md)")
+            yield _Fault(
+                field, "", NOT_SHOWN, "a gateway needs a mesh: set meshNamespaces (docs/how-to/addons/mesh.md)"
+            )
     if settings.api_gateways and CERTIFICATE not in known_kinds(settings.image, running_image):
         yield _Fault(
             "api_gateways", "", NOT_SHOWN, f"they need Consul {dotted(CERTIFICATE_FILES)}: upgrade image first"

@@ -1,4 +1,4 @@
-"""What Consul's gateways cannot do, as warnings that name a way that works: docs/gateways.md. Pure."""
+"""What Consul's gateways cannot do, as warnings that name a way that works: docs/how-to/addons/gateways.md. Pure."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -42,7 +42,7 @@ def _of_routes(settings: Settings, entries: ServiceEntries) -> Iterator[str]:
     for service in filter(entries.has_router, routed_services([*shown, *gateway_entries(settings)], settings)):
         yield (
             f"configEntries: Consul's API gateway ignores the service-router of {service}, so visitors get only its "
-            "default destination. For the others, write an http-route: docs/gateways.md, Routers"
+            "default destination. For the others, write an http-route: docs/how-to/addons/gateways.md, Routers"
         )
     for _, path, listener in settings.listeners():
         for index, route in enumerate(listener.routes):
@@ -62,7 +62,7 @@ def _of_load_balancers(naming: Naming, settings: Settings) -> Iterator[str]:
         if any(re.search("proxy.?protocol[^=]*=(?!false|none)", f"{key}={value}") for key, value in annotations):
             yield (
                 f"serviceMetadata.{name}: Consul's API gateway cannot read the PROXY protocol. Let the load balancer "
-                "keep the visitor's address, or send X-Forwarded-For: docs/gateways.md, The visitor's address"
+                "keep the visitor's address, or send X-Forwarded-For: docs/how-to/addons/gateways.md, The visitor's address"
             )
 
 

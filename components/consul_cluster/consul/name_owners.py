@@ -1,4 +1,4 @@
-"""Who may use the name of a service: docs/applications.md, Who may use a name. Pure."""
+"""Who may use the name of a service: docs/how-to/addons/applications.md, Who may use a name. Pure."""
 
 from collections.abc import Iterable, Mapping, Sequence
 

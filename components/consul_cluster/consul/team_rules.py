@@ -1,4 +1,4 @@
-"""Which config entries a team may keep in the ConfigMaps of its namespace: docs/team-rules.md. Pure."""
+"""Which config entries a team may keep in the ConfigMaps of its namespace: docs/how-to/addons/team-rules.md. Pure."""
 
 from collections.abc import Collection, Iterable
 

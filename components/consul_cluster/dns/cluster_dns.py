@@ -1,4 +1,4 @@
-"""Make Kubernetes' DNS forward Consul's names to the agents: docs/dns.md."""
+"""Make Kubernetes' DNS forward Consul's names to the agents: docs/how-to/addons/dns.md."""
 
 import hashlib
 import json

@@ -1,4 +1,4 @@
-"""The pod that looks for silent peers: docs/peering.md, A silent peer."""
+"""The pod that looks for silent peers: docs/how-to/addons/peering.md, A silent peer."""
 
 import pulumi
 

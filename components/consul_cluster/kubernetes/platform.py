@@ -78,21 +78,21 @@ MUTATING_POLICIES = Api(
     "register_pods",
     "Use Kubernetes 1.36 or later, or remove the setting. From Kubernetes 1.30 on, you can instead list the pods' "
     "ServiceAccounts in serviceLogins, and add the sidecar to the pods with consul_cluster.registration_sidecar: "
-    "docs/applications.md, Without admission policies",
+    "docs/how-to/addons/applications.md, Without admission policies",
 )
 VALIDATING_POLICIES = Api(
     _ADMISSION_API,
     "ValidatingAdmissionPolicy",
     "validate_services",
-    "Use Kubernetes 1.30 or later, or set it to false: docs/services.md",
+    "Use Kubernetes 1.30 or later, or set it to false: docs/how-to/addons/services.md",
 )
 _SERVICE_MONITORS = Api(
     "monitoring.coreos.com/v1",
     "ServiceMonitor",
     "monitoring",
-    "Install the Prometheus Operator, or set it to annotations: docs/monitoring.md",
+    "Install the Prometheus Operator, or set it to annotations: docs/how-to/addons/monitoring.md",
 )
-_CERTIFICATES = Api("cert-manager.io/v1", "Certificate", "ca_issuers", "Install cert-manager: docs/own-ca.md")
+_CERTIFICATES = Api("cert-manager.io/v1", "Certificate", "ca_issuers", "Install cert-manager: docs/how-to/own-ca.md")
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,4 @@
-"""What HashiCorp's Helm chart needs to use the servers as `externalServers`: docs/official-chart.md."""
+"""What HashiCorp's Helm chart needs to use the servers as `externalServers`: docs/how-to/addons/official-chart.md."""
 
 from collections.abc import Iterator
 from dataclasses import replace

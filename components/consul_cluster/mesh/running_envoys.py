@@ -1,4 +1,4 @@
-"""Before an upgrade of Consul, find the Envoys that it would refuse: docs/versions.md, Envoy. Pure."""
+"""Before an upgrade of Consul, find the Envoys that it would refuse: docs/reference/versions.md, Envoy. Pure."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any

@@ -76,7 +76,7 @@ def ingress_obstacle(settings: Settings, ca: str) -> str:
         # A redirect or a request for credentials comes from a login in front of the UI.
         if status < HTTPStatus.BAD_REQUEST or status == HTTPStatus.UNAUTHORIZED:
             return ""
-        obstacle = f"its controller answers with status {status}. See docs/own-cluster.md, Reach the web UI"
+        obstacle = f"its controller answers with status {status}. See docs/how-to/own-cluster.md, Reach the web UI"
     return obstacle
 
 

@@ -35,7 +35,7 @@ def maint(
         if not (checks := server.call(f"health/state/any?filter={own}")):
             raise OperationError(
                 f"The mesh has no pod {name}: run consul-cluster explain {stack} {name}. If the pod is registered at a "
-                "client, use consul maint: docs/workloads.md, Take a pod out"
+                "client, use consul maint: docs/how-to/addons/workloads.md, Take a pod out"
             )
         verb = "set" if enable else "delete"
         server.call("txn", "PUT", [{"Check": {"Verb": verb, "Check": _maintenance(each, reason)}} for each in checks])

@@ -1,4 +1,4 @@
-"""Find the names that are shared by accident: docs/applications.md, Who may use a name."""
+"""Find the names that are shared by accident: docs/how-to/addons/applications.md, Who may use a name."""
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping
@@ -51,7 +51,7 @@ def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, An
     owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
     return f"{text}, so a call may reach any of them", (
         f"If they are one service, add {owners} to the setting serviceLogins. Otherwise give each its own name: "
-        "docs/applications.md, Who may use a name"
+        "docs/how-to/addons/applications.md, Who may use a name"
     )
 
 

@@ -114,7 +114,7 @@ class Server:
             if peer["Leader"]:
                 return replace(self, pod=peer["Node"])
         raise OperationError(
-            "No server leads. Wait for an election, or see docs/operations/recover.md, Replace a lost node"
+            "No server leads. Wait for an election, or see docs/how-to/operations/recover.md, Replace a lost node"
         )
 
     def clients(self) -> list[str]:

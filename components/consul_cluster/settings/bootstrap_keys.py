@@ -10,8 +10,8 @@ from typing import Any, cast
 
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 
-_METRICS = "Prometheus can scrape each Envoy instead: docs/monitoring.md"
-_OWN_BOOTSTRAP = "Only the keys for tracing change the bootstrap: docs/tracing.md"
+_METRICS = "Prometheus can scrape each Envoy instead: docs/how-to/addons/monitoring.md"
+_OWN_BOOTSTRAP = "Only the keys for tracing change the bootstrap: docs/how-to/addons/tracing.md"
 
 IGNORED_KEYS = {
     "envoy_bootstrap_json_tpl": _OWN_BOOTSTRAP,

@@ -64,10 +64,19 @@ _COPIED = {
 
 # Values that need a decision: the setting, if there is one, and the reason with what to do.
 _BY_HAND = {
-    "global.secretsBackend": ("", "Vault is not supported as the CA or as a store of secrets: see docs/own-ca.md"),
-    "global.federation": ("", "WAN federation is not supported: connect the datacenters as peers (docs/peering.md)"),
-    "global.peering": ("peers", "the values do not name the peers: set peers (docs/peering.md)"),
-    "meshGateway": ("meshGatewayAddress", "a mesh gateway runs only for peers: set peers (docs/peering.md)"),
+    "global.secretsBackend": (
+        "",
+        "Vault is not supported as the CA or as a store of secrets: see docs/how-to/own-ca.md",
+    ),
+    "global.federation": (
+        "",
+        "WAN federation is not supported: connect the datacenters as peers (docs/how-to/addons/peering.md)",
+    ),
+    "global.peering": ("peers", "the values do not name the peers: set peers (docs/how-to/addons/peering.md)"),
+    "meshGateway": (
+        "meshGatewayAddress",
+        "a mesh gateway runs only for peers: set peers (docs/how-to/addons/peering.md)",
+    ),
     "global.adminPartitions global.enableConsulNamespaces server.auditLogs": (
         "",
         "this feature of Consul Enterprise is not supported: use a stack for each tenant, or keep the chart",
@@ -78,9 +87,12 @@ _BY_HAND = {
     ),
     "global.tls.caCert server.serverCert tlsEncryptionSecretName": (
         "caCertificates",
-        "the stack creates a CA: to keep yours, set caCertificates (docs/own-ca.md)",
+        "the stack creates a CA: to keep yours, set caCertificates (docs/how-to/own-ca.md)",
     ),
-    "global.tls.caKey": ("caPrivateKeys", "the key is a secret: to keep your CA, set caPrivateKeys (docs/own-ca.md)"),
+    "global.tls.caKey": (
+        "caPrivateKeys",
+        "the key is a secret: to keep your CA, set caPrivateKeys (docs/how-to/own-ca.md)",
+    ),
     "global.acls.bootstrapToken": ("", "the stack creates its own token: use the output managementToken"),
     "global.metrics connectInject.metrics prometheus metrics": (
         "monitoring",
@@ -96,27 +108,36 @@ _BY_HAND = {
         "ingressEnabled",
         "the Ingress has one host with TLS, and the UI stays closed in production: see ingressHost",
     ),
-    "externalServers": ("", "the stack runs its own servers: copy the data to them (docs/migration.md)"),
+    "externalServers": ("", "the stack runs its own servers: copy the data to them (docs/how-to/migration.md)"),
     "server.exposeService server.exposeGossipAndRPCPorts client.exposeGossipPorts client.join": (
         "serverAddresses",
-        "agents outside Kubernetes need fixed addresses: set serverAddresses (docs/platform.md)",
+        "agents outside Kubernetes need fixed addresses: set serverAddresses (docs/how-to/platform.md)",
     ),
-    "server.snapshotAgent": ("snapshotSchedule", "a CronJob saves snapshots: set snapshotSchedule (docs/snapshots.md)"),
+    "server.snapshotAgent": (
+        "snapshotSchedule",
+        "a CronJob saves snapshots: set snapshotSchedule (docs/how-to/addons/snapshots.md)",
+    ),
     "server.limits existingConfigmap": ("serverConfig", "this is Consul's configuration: write it in serverConfig"),
     _of_agents("extraVolumes") + " extraVolumes extraVolumeMounts": (
         "extraVolumes",
         "volumes need a path outside /consul, and are not loaded as configuration: set extraVolumes",
     ),
     "client.updateStrategy": ("clientMaxUnavailable", "clients restart one by one: set clientMaxUnavailable for more"),
-    "dns": ("clusterDns", "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/dns.md)"),
-    "syncCatalog": ("registerServices", "annotated Services are synced, and only to Consul: see docs/services.md"),
+    "dns": (
+        "clusterDns",
+        "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
+    ),
+    "syncCatalog": (
+        "registerServices",
+        "annotated Services are synced, and only to Consul: see docs/how-to/addons/services.md",
+    ),
     "apiGateway ingressGateways": (
         "apiGateways",
-        "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/gateways.md)",
+        "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/how-to/addons/gateways.md)",
     ),
     "connectInject.apiGateway.managedGatewayClass": (
         "gatewayPods",
-        "a gateway's pods are set in gatewayPods, and its Service in apiGateways (docs/gateways.md)",
+        "a gateway's pods are set in gatewayPods, and its Service in apiGateways (docs/how-to/addons/gateways.md)",
     ),
     "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
     "image global.imageRegistry": (
@@ -127,7 +148,10 @@ _BY_HAND = {
         "meshNamespaces",
         "the selector is not applied: convert only the manifests of the namespaces that it selects",
     ),
-    "connectInject.cni": ("", "there is no CNI plug-in: allow NET_ADMIN, or list the upstreams (docs/upstreams.md)"),
+    "connectInject.cni": (
+        "",
+        "there is no CNI plug-in: allow NET_ADMIN, or list the upstreams (docs/how-to/addons/upstreams.md)",
+    ),
     "connectInject.aclBindingRuleSelector": ("serviceLogins", "any account may log in: reserve names in serviceLogins"),
     "connectInject.envoyExtraArgs connectInject.sidecarProxy.concurrency": (
         "",
@@ -137,10 +161,10 @@ _BY_HAND = {
 
 # Values whose work the stack does without a setting.
 _NEEDLESS = {
-    "global.acls": ("aclEnabled", "ACLs are on, so callers of Consul's API need a token (docs/access.md)"),
+    "global.acls": ("aclEnabled", "ACLs are on, so callers of Consul's API need a token (docs/how-to/access.md)"),
     "global.tls": ("caCertificates", "TLS is always on, so callers of Consul's API need the output caCertificate"),
     "global.gossipEncryption gossipKey": ("gossipKeys", "gossip is always encrypted, with a new key of the stack"),
-    "global.name nameOverride fullnameOverride": ("", "the objects have fixed names (docs/outputs.md)"),
+    "global.name nameOverride fullnameOverride": ("", "the objects have fixed names (docs/reference/outputs.md)"),
     "global.enabled server.enabled server.connect ui.enabled persistence.enabled client.grpc": (
         "",
         "the stack always runs servers, with volumes, the mesh's CA and the UI",
@@ -155,7 +179,7 @@ _NEEDLESS = {
     ),
     "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy": (
         "",
-        "the stack has no webhook or controller, and has its own sidecars (docs/mesh.md)",
+        "the stack has no webhook or controller, and has its own sidecars (docs/how-to/addons/mesh.md)",
     ),
     _of_agents("affinity topologySpreadConstraints") + " affinity podAntiAffinityPreset topologySpreadConstraints": (
         "zoneSpread",
@@ -173,7 +197,9 @@ HELM_VALUES = {
 }
 """The counterpart of each value, or of each group of values."""
 
-_UNKNOWN = Counterpart("", "no setting corresponds to it: do without it, or look for another way in docs/settings.md")
+_UNKNOWN = Counterpart(
+    "", "no setting corresponds to it: do without it, or look for another way in docs/reference/settings.md"
+)
 
 
 def counterpart(path: str) -> Counterpart:

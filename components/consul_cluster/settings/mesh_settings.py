@@ -9,14 +9,14 @@ from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
 
 DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.3"
-"""The Envoy that the tests run: docs/versions.md."""
+"""The Envoy that the tests run: docs/reference/versions.md."""
 
 # A ResourceQuota may demand each of the four.
 DEFAULT_ENVOY_RESOURCES = Resources(
     requests=ResourceAmounts(cpu="50m", memory="48Mi"), limits=ResourceAmounts(cpu="1", memory="256Mi")
 )
 
-# Envoy should answer 503 before it runs out of memory: docs/gateways.md, Size a gateway.
+# Envoy should answer 503 before it runs out of memory: docs/how-to/addons/gateways.md, Size a gateway.
 REQUESTS_PER_MIB = 10
 LEAST_REQUESTS = 1024  # Envoy's default
 

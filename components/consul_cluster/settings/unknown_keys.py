@@ -36,10 +36,10 @@ def unknown_key(key: str, value: str, settings: Collection[str]) -> Problem:
     if any(path.partition(".")[0] in CHART_SECTIONS for path in paths):
         replaced = sorted({counterpart(path).setting.partition(".")[0] for path in paths} - {""})
         settings_for_it = ", ".join(f"{PROJECT}:{setting}" for setting in replaced) or "no setting for it"
-        reason = f"it is a value of the Helm chart; there is {settings_for_it} (docs/convert.md)"
+        reason = f"it is a value of the Helm chart; there is {settings_for_it} (docs/how-to/convert.md)"
         return Problem(key, NOT_SHOWN, "", reason)
     likely = _likely([key.rpartition(":")[2], *(path.partition(".")[2] for path in paths)], settings)
-    reason = "there is no such setting; docs/settings.md lists all"
+    reason = "there is no such setting; docs/reference/settings.md lists all"
     return Problem(key, NOT_SHOWN, "", f"{reason}. Did you mean {PROJECT}:{likely}?" if likely else reason)
 
 

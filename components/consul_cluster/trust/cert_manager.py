@@ -108,7 +108,7 @@ def _try(
             raise pulumi.RunError(
                 f'{PROJECT}:caIssuers["{generation}"] = "{issuer}" cannot be used: {problem}. No agent has a new '
                 "certificate yet. Correct caCertificates and run pulumi up; or correct the issuer, and request another "
-                f"trial certificate: pulumi up --replace '{urn}'. See docs/own-ca.md"
+                f"trial certificate: pulumi up --replace '{urn}'. See docs/how-to/own-ca.md"
             )
         return True
 

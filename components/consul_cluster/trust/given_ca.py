@@ -128,7 +128,7 @@ def expiring_cas(given: Mapping[int, GivenCa], by: datetime) -> Iterator[str]:
         if ca.expiry < by:
             yield (
                 f'{PROJECT}:caCertificates["{generation}"] expires at {ca.expiry.isoformat()}: set a new certificate '
-                "with the same key and subject, or rotate the CA (docs/own-ca.md)"
+                "with the same key and subject, or rotate the CA (docs/how-to/own-ca.md)"
             )
 
 

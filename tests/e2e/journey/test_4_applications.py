@@ -25,7 +25,9 @@ KINDS = ("Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob")
 
 
 def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, consul: Consul) -> None:
-    (file,) = re.findall(r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "docs" / "applications.md").read_text())
+    (file,) = re.findall(
+        r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "docs/how-to/addons/applications.md").read_text()
+    )
     apps.kubectl("apply", "--filename", str(PROJECT_DIR / file))
     try:
         wait_for("two instances", lambda: len(instances(consul, "web")) == 2)

@@ -13,7 +13,7 @@ from tests.support.routes import REPEATED, STREAMS, Call, answers, calls
 
 CLIENT = "consul-client-0"
 
-# What docs/security.md allows without a token.
+# What docs/explanation/security.md allows without a token.
 PUBLIC = {
     "GET acl/replication",
     "GET agent/version",

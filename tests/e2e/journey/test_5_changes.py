@@ -41,7 +41,7 @@ def test_a_killed_leader_is_replaced_by_an_election(cluster, stack, consul):
     consul.wait_healthy()
 
 
-# A write that is sent to the deleted pod hangs: docs/faults.md.
+# A write that is sent to the deleted pod hangs: docs/reference/faults.md.
 @pytest.mark.parametrize("write_timeout_seconds", [3])
 def test_a_leader_that_is_deleted_by_force_hands_over(cluster, stack, consul):
     # During the deletion, kubelet and containerd would starve the leader on a slow machine.

@@ -1,4 +1,4 @@
-"""Several ports, open ports and Envoy's resources: docs/ports.md."""
+"""Several ports, open ports and Envoy's resources: docs/how-to/addons/ports.md."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""A transparent proxy: docs/transparent-proxy.md."""
+"""A transparent proxy: docs/how-to/addons/transparent-proxy.md."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Config entries in the ConfigMaps of teams: docs/team-rules.md."""
+"""Config entries in the ConfigMaps of teams: docs/how-to/addons/team-rules.md."""
 
 import json
 import time

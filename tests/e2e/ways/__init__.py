@@ -1,1 +1,1 @@
-"""Each way to run Pulumi against each kind of failure: docs/pipelines.md."""
+"""Each way to run Pulumi against each kind of failure: docs/how-to/pipelines.md."""

@@ -50,7 +50,7 @@ def test_only_a_version_without_fixes_gets_a_warning(image: str, warned: bool) -
 
 
 def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
-    expected = "Consul 2.1.0 has vulnerabilities that 2.1.1 fixes: docs/security.md, Advisories"
+    expected = "Consul 2.1.0 has vulnerabilities that 2.1.1 fixes: docs/explanation/security.md, Advisories"
     assert unmaintained_warning(consul("2.1.0")) == expected
 
 

@@ -16,8 +16,8 @@ from tools.reference import broken_promises, config_block, contract, main, outpu
 
 ROOT = Path(__file__).parents[3]
 FILES = [
-    *("Pulumi.yaml", "docs/settings.md", "docs/outputs.md", "docs/security.md"),
-    "docs/outputs-contract.json",
+    *("Pulumi.yaml", "docs/reference/settings.md", "docs/reference/outputs.md", "docs/explanation/security.md"),
+    "docs/reference/outputs-contract.json",
 ]
 OUTPUT = OutputSpec("gossipKey", "string", True, True, "The key.")
 
@@ -51,11 +51,13 @@ def test_a_stale_file_is_named_and_rewritten(copy: Path, file: str, capsys: pyte
 
 
 def test_a_missing_marker_is_an_error_that_names_the_file(copy: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    page = copy / "docs" / "security.md"
+    page = copy / "docs/explanation/security.md"
     page.write_text(page.read_text().replace("<!-- generated: refusals -->", ""))
     assert main([], copy) == 1
     printed = capsys.readouterr().err
-    assert printed.startswith("docs/security.md: expected one pair of comments 'generated: refusals' and 'end'")
+    assert printed.startswith(
+        "docs/explanation/security.md: expected one pair of comments 'generated: refusals' and 'end'"
+    )
     assert "Traceback" not in printed
 
 
@@ -67,9 +69,9 @@ def test_a_contract_that_is_not_json_is_not_overwritten(copy: Path, capsys: pyte
 
 
 def test_a_missing_page_is_an_error_that_names_the_file(copy: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    (copy / "docs" / "settings.md").unlink()
+    (copy / "docs/reference/settings.md").unlink()
     assert main([], copy) == 1
-    assert "docs/settings.md" in capsys.readouterr().err
+    assert "docs/reference/settings.md" in capsys.readouterr().err
 
 
 @pytest.mark.parametrize("arguments", [[], ["--check"]], ids=["write", "check"])

@@ -46,11 +46,11 @@ def test_the_version_and_the_links_to_this_repository_are_replaced(tmp_path: Pat
     )
     page = (
         "pip install 'consul-cluster @ git+https://{address}@v{version}'\n"
-        "[settings](https://{address}/blob/v{version}/docs/settings.md), [issues](https://{address}/issues)\n"
+        "[settings](https://{address}/blob/v{version}/docs/reference/settings.md), [issues](https://{address}/issues)\n"
         "pulumi package add {address}/plugin@v{version} # not github.com/our/consul-k8s/plugin@v0.9.0\n"
     )
     (tmp_path / "docs").mkdir()
-    written = {"pyproject.toml": project, "README.md": page, "docs/other-languages.md": page}
+    written = {"pyproject.toml": project, "README.md": page, "docs/how-to/other-languages.md": page}
     last = {"address": "github.com/OWNER/REPOSITORY", "version": "0.1.0"}
     for file, text in written.items():
         (tmp_path / file).write_text(text.format(**last))
@@ -64,8 +64,8 @@ def test_the_version_and_the_links_to_this_repository_are_replaced(tmp_path: Pat
     ("page", "released"),
     [
         ("README.md", 'pip install "consul-cluster @ git+https://github.com/our/consul@v9.0.0"\n'),
-        ("components/README.md", "](https://github.com/our/consul/blob/v9.0.0/docs/settings.md)"),
-        ("docs/other-languages.md", "pulumi package add github.com/our/consul/plugin@v9.0.0\n"),
+        ("components/README.md", "](https://github.com/our/consul/blob/v9.0.0/docs/reference/settings.md)"),
+        ("docs/how-to/other-languages.md", "pulumi package add github.com/our/consul/plugin@v9.0.0\n"),
     ],
 )
 def test_pages_have_no_placeholder_and_a_release_writes_its_address(tmp_path: Path, page: str, released: str) -> None:

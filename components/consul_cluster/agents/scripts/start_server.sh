@@ -56,7 +56,7 @@ stop_agent() {
 main() {
     local agent code stopping=''
     wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
-docs/operations/recover.md, Replace a lost node." may_start
+docs/how-to/operations/recover.md, Replace a lost node." may_start
     copy_keyring || return
     rm -f "$VOTING_SINCE"
     start_stand_in

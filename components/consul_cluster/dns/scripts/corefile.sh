@@ -68,7 +68,7 @@ keep() {
 }
 
 # `give_up REASON [CODE]`
-give_up() { echo "$1: docs/dns.md"; exit "${2:-1}"; }
+give_up() { echo "$1: docs/how-to/addons/dns.md"; exit "${2:-1}"; }
 
 # Each query reaches a random pod of CoreDNS. Consul's image with the suffix -ubi has no nslookup.
 resolves() {

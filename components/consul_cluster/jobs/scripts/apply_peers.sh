@@ -28,7 +28,7 @@ write_queries() {
     if holds "$found" '.taken != []'; then
         echo "Consul already has prepared queries with these names, and this stack did not write them:" \
             "$(pick "$found" '.taken[:10] | join(" ")')"
-        echo "Remove them from the setting failover, or delete them in Consul: docs/peering.md, Failover"
+        echo "Remove them from the setting failover, or delete them in Consul: docs/how-to/addons/peering.md, Failover"
         return "$REFUSED"
     fi
     send_each "$(pick "$found" '.changes[]')"

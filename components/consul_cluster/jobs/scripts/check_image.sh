@@ -10,7 +10,7 @@ main() {
         command -v "$name" >/dev/null || missing="$missing $name"
     done
     [ -z "$missing" ] || fail "image = $IMAGE cannot be used: it lacks these programs:$missing. No agent was changed." \
-        "Add them to the image, or use HashiCorp's: docs/versions.md."
+        "Add them to the image, or use HashiCorp's: docs/reference/versions.md."
     for file in "$CONFIG_DIR"/*.json; do
         # Agents get their address as an argument. Without one, Consul refuses a pod that has several.
         said=$(echo '{"bind_addr": "127.0.0.1"}' | consul validate -config-format=json "$file" /dev/stdin 2>&1) ||

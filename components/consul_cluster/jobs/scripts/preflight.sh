@@ -114,7 +114,7 @@ refuse_servers() {
     case $1 in
     *"Resolving timed out"* | *"Could not resolve host"*)
         fail "Pods of this cluster cannot resolve names. Their DNS server: $(grep nameserver /etc/resolv.conf)" \
-            "Check that it answers. If dnsAddresses is set, it must allow this server: docs/platform.md, Limit the DNS servers."
+            "Check that it answers. If dnsAddresses is set, it must allow this server: docs/how-to/platform.md, Limit the DNS servers."
         ;;
     *"asked itself: none)"*)
         echo '"asked itself: none": the server has no running pod.' \
@@ -169,7 +169,7 @@ check_keys() {
         echo "allowDegraded is true, so the update goes on."
     elif [ "$counts" ] && found=$(unready_keys "$counts" | grep .); then
         fail "The members are not ready for the gossip keys of the setting gossipKeys. Their keys have not changed." "$found" \
-            "If gossipKeys has changed, set it back and run pulumi up. See docs/operations/rotate.md, Rotate the gossip key."
+            "If gossipKeys has changed, set it back and run pulumi up. See docs/how-to/operations/rotate.md, Rotate the gossip key."
     fi
 }
 
@@ -212,7 +212,7 @@ check_memory() {
     local found
     found=$(agents_short_of_memory | head -n 7 | grep .) || return 0
     [ "$ALLOW_DEGRADED" = true ] || fail "A memory limit is below what the agents need. No agent was changed." "$found" \
-        "Raise the limit to at least a third more than the need: docs/capacity.md."
+        "Raise the limit to at least a third more than the need: docs/reference/capacity.md."
     printf '%s\n' "allowDegraded is true, so the update goes on although a memory limit is below what the agents need:" "$found"
 }
 

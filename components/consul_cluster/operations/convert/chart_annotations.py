@@ -28,13 +28,21 @@ OF_SERVICES = "service-(sync|name|port|tags|meta-.*)"
 
 # For the others: a part of the name, the advice, and whether it needs action.
 _ADVICE = (
-    ("exclude-", "there are no outbound exclusions: check these calls against docs/transparent-proxy.md", True),
+    (
+        "exclude-",
+        "there are no outbound exclusions: check these calls against docs/how-to/addons/transparent-proxy.md",
+        True,
+    ),
     ("metrics|prometheus", f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application", True),
     ("protocol", "the protocol is a rule: write it in a ServiceDefaults, and convert again", True),
-    ("consul-dns", "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/dns.md)", True),
+    (
+        "consul-dns",
+        "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
+        True,
+    ),
     ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
     (f"^({OF_PODS}|{OF_SERVICES})$", "it has no effect on this object, and is removed", False),
-    ("", "no annotation corresponds to it: do without it, or look for another way in docs/mesh.md", True),
+    ("", "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md", True),
 )
 
 _ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT), str(OUTBOUND_PORT))
@@ -81,7 +89,7 @@ def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
     else:
         yield "port", ", ".join(f"port-{port}={port}" if ports[1:] else port for port in ports)
     if pod.names[1:]:
-        text = f"all ports are one service, {pod.names[0]}: check that its callers may use them all (docs/ports.md)"
+        text = f"all ports are one service, {pod.names[0]}: check that its callers may use them all (docs/how-to/addons/ports.md)"
         yield Note(source, f"{CHART}connect-service", text)
 
 
@@ -106,14 +114,16 @@ def _open_ports(pod: MeshPod, old: Tree) -> Iterator[Annotation | Note]:
         if targets and text_at(service.data, "spec", "type") in ("LoadBalancer", "NodePort"):
             yield Note(service.source, "spec.type", closed)
         if targets - {*pod.ports}:
-            yield Note(service.source, "spec.ports", "a port is not in the mesh: add or open it (docs/ports.md)")
+            yield Note(
+                service.source, "spec.ports", "a port is not in the mesh: add or open it (docs/how-to/addons/ports.md)"
+            )
         if text_at(service.data, "spec", "clusterIP") == "None":
             text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
             yield Note(service.source, "spec.clusterIP", text)
 
 
 def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:
-    advice = "an item is a variable, or has a form that is refused: write it as in docs/applications.md"
+    advice = "an item is a variable, or has a form that is refused: write it as in docs/how-to/addons/applications.md"
     items = [
         ("tags", CHART + name, tag) for name in ("service-tags", "connect-service-tags") for tag in items_of(old, name)
     ]
@@ -159,7 +169,7 @@ def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Ann
         if found := re.fullmatch(rf"(?P<name>{LABEL})(\.svc)?(\.default(\.ns|\.ap)?)* *: *(?P<port>\d{{1,5}})", item):
             wanted.append((found["name"], found["port"]))
         else:
-            text = "an upstream is a local SERVICE:PORT: reach a peer or a query through a resolver (docs/peering.md)"
+            text = "an upstream is a local SERVICE:PORT: reach a peer or a query through a resolver (docs/how-to/addons/peering.md)"
             yield Note(source, f"{key}[{index}]", text)
     for other in pods:
         if any(name in other.names[1:] for name, _ in wanted):

@@ -11,16 +11,20 @@ from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Keys, Tree, list_at, map_at, text_at
 from consul_cluster.settings.mesh_rule_settings import INTENTIONS, KINDS
 
-_PEERS = "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/peering.md)"
+_PEERS = (
+    "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"
+)
 _BY_HAND = {
     **dict.fromkeys(("ExportedServices", "PeeringAcceptor", "PeeringDialer"), _PEERS),
-    "IngressGateway": "API gateways replace ingress gateways: write its listeners in apiGateways (docs/gateways.md)",
-    "TerminatingGateway": "its services need addresses: set externalServices and terminatingGateway (docs/gateways.md)",
-    "Registration": "services outside Kubernetes are a setting: set externalServices (docs/services.md)",
-    "GatewayClassConfig": "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/gateways.md)",
-    "JWTProvider": "it may have keys and local files: write a jwt-provider in configEntries (docs/intentions.md)",
+    "IngressGateway": "API gateways replace ingress gateways: write its listeners in apiGateways (docs/how-to/addons/gateways.md)",
+    "TerminatingGateway": "its services need addresses: set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)",
+    "Registration": "services outside Kubernetes are a setting: set externalServices (docs/how-to/addons/services.md)",
+    "GatewayClassConfig": "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/how-to/addons/gateways.md)",
+    "JWTProvider": "it may have keys and local files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)",
 }
-_NO_KIND = "nothing corresponds to this kind: do without it, or keep the chart for it (docs/official-chart.md)"
+_NO_KIND = (
+    "nothing corresponds to this kind: do without it, or keep the chart for it (docs/how-to/addons/official-chart.md)"
+)
 
 # Consul refuses other keys: api/config_entry*.go in its source. A custom resource differs only in their letter case.
 _SPELLINGS = """
@@ -49,9 +53,9 @@ _OMITTED = {
     key: text
     for keys, text in {
         "namespace": "Consul has one namespace here: check that the service's name is unique",
-        "mode transparentProxy": "the transparent proxy has no options: check the pods (docs/transparent-proxy.md)",
-        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": "pods open ports by an annotation: see docs/ports.md",
-        "meshGateway peering": "it matters only with peers: if you have any, set peers (docs/peering.md)",
+        "mode transparentProxy": "the transparent proxy has no options: check the pods (docs/how-to/addons/transparent-proxy.md)",
+        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": "pods open ports by an annotation: see docs/how-to/addons/ports.md",
+        "meshGateway peering": "it matters only with peers: if you have any, set peers (docs/how-to/addons/peering.md)",
         "rateLimits prioritizeByLocality failoverPolicy": "it needs Consul Enterprise: do without it",
     }.items()
     for key in keys.split()

@@ -54,7 +54,9 @@ def convert_gateway(
     yield Note(source, "", text, needs_action=False)
     unknown = [f"spec.{path}" for path in _others(at(gateway.data, "spec"), _OF_GATEWAY)]
     unknown += [f"metadata.{key}" for key in ("labels", "annotations") if at(gateway.data, "metadata", key)]
-    yield from (Note(source, path, "apiGateways has no such key: see docs/gateways.md") for path in unknown)
+    yield from (
+        Note(source, path, "apiGateways has no such key: see docs/how-to/addons/gateways.md") for path in unknown
+    )
     routes = [each for each in objects if parents(each, gateway)]
     for route in routes:
         admitting = [listener for listener in listeners if _attaches(route, gateway, listener)]
@@ -68,7 +70,7 @@ def convert_gateway(
         if not admitting:
             yield Note(route.source, "", "no listener for HTTP or TCP admits the route: write it in apiGateways")
         for index, rule in enumerate(list_at(route.data, "spec", "rules")):
-            text = "a rule with more than a prefix and a Service is left out: write an http-route (docs/gateways.md)"
+            text = "a rule with more than a prefix and a Service is left out: write an http-route (docs/how-to/addons/gateways.md)"
             yield from (Note(route.source, f"spec.rules.{index}.{path}", text) for path in _others(rule, _OF_RULE))
     service_type = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType")
     for index, listener in enumerate(listeners):

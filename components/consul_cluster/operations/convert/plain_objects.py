@@ -56,7 +56,7 @@ def convert_object(
             yield Note(source, f"*{used}", f"it uses the chart's variables or virtual names: {advice}")
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
-            yield Note(document.file, "", f"{text} (docs/transparent-proxy.md)", needs_action=False)
+            yield Note(document.file, "", f"{text} (docs/how-to/addons/transparent-proxy.md)", needs_action=False)
     elif CHART_INJECT in old and not flag_at(old, CHART_INJECT):
         yield from _annotate(document, template, [("mesh", "false")], "connect-inject")
     elif document.kind == "Service":
@@ -83,7 +83,9 @@ def _obstacle(pod: MeshPod, objects: Sequence[Document]) -> str:
     if text_at(template, "metadata", "annotations", f"{CHART_INJECT}-status"):
         return "the pod has the chart's sidecars: take the manifest of its workload"
     if pod.transparent and level in ("baseline", "restricted"):
-        return f"its namespace refuses NET_ADMIN: set {CHART}transparent-proxy to false (docs/upstreams.md)"
+        return (
+            f"its namespace refuses NET_ADMIN: set {CHART}transparent-proxy to false (docs/how-to/addons/upstreams.md)"
+        )
     return ""
 
 
@@ -147,4 +149,8 @@ def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:
                     document.source, name, f"a secret is never printed: create the Secret {secret} with these keys"
                 )
             elif name == "CONSUL_HTTP_ADDR":
-                yield Note(document.source, name, "Consul has another address, with TLS and ACLs: see docs/outputs.md")
+                yield Note(
+                    document.source,
+                    name,
+                    "Consul has another address, with TLS and ACLs: see docs/reference/outputs.md",
+                )

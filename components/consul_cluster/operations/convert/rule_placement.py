@@ -1,4 +1,4 @@
-"""Put each rule into a team's ConfigMap if docs/team-rules.md allows it, or else into `configEntries`."""
+"""Put each rule into a team's ConfigMap if docs/how-to/addons/team-rules.md allows it, or else into `configEntries`."""
 
 import json
 from collections.abc import Iterator, Sequence
@@ -29,7 +29,7 @@ def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[st
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
         if rule in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
-            text = "it belongs in the stack's configEntries, because a team cannot own it (docs/convert.md)"
+            text = "it belongs in the stack's configEntries, because a team cannot own it (docs/how-to/convert.md)"
             yield Note(document.source, "", text, needs_action=False)
             continue
         if all(pod.names[0] != entry["Name"] for pod in pods):

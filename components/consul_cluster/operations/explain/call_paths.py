@@ -35,7 +35,7 @@ def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if not upstream.cluster_ips:
         return f"no Service with a cluster IP leads to {name}", (
             "Create a Service that selects only its pods, "
-            f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: docs/transparent-proxy.md"
+            f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: docs/how-to/addons/transparent-proxy.md"
         )
     return f"Envoy sends calls for the cluster IP {', '.join(upstream.cluster_ips)} to {name}", ""
 
@@ -47,12 +47,15 @@ def ports_step(facts: Facts, upstream: Upstream) -> tuple[str, str] | None:
         text = f"the pod does not list {name} with the port {facts.called_port}"
         return text, f"Call {' or '.join(addresses_of(facts.pod, name))}, or change the annotation"
     if len(upstream.ports) == 1 and len(listed) > 1:
-        return f"the pod lists {name} several times, but {name} has one port", f"List {name} once: docs/ports.md"
+        return (
+            f"the pod lists {name} several times, but {name} has one port",
+            f"List {name} once: docs/how-to/addons/ports.md",
+        )
     if len(upstream.ports) <= 1:
         return None
     if any(each and (each.get("Permissions") or each.get("JWT")) for each in upstream.intentions.values()):
         text = f"{name} has several ports, so its intentions cannot look at HTTP"
-        return text, "Use Action without Permissions and JWT, or one port: docs/ports.md"
+        return text, "Use Action without Permissions and JWT, or one port: docs/how-to/addons/ports.md"
     first, *others = upstream.ports
     reached = [port for port in others if port in listed and len(listed) > 1]
     if missed := [port for port in others if port in (*listed, facts.called_port) and port not in reached]:

@@ -126,7 +126,7 @@ def _annotation(facts: Facts) -> tuple[str, str]:
     if misplaced := [key for key in labels if key not in annotations and ENVOY not in init_containers(facts.pod)]:
         return f"{misplaced[0]} is a label", f"Write it as an annotation of the pod template, and {_REPLACE}"
     if not meshed and annotations.get(CHART_INJECT, "false") != "false":
-        remedy = f"Add the annotation {MESH} to the pod template: docs/mesh.md"
+        remedy = f"Add the annotation {MESH} to the pod template: docs/how-to/addons/mesh.md"
         return f"{CHART_INJECT} is for the official chart, and is ignored", remedy
     if not meshed and PORT not in annotations:
         return f"the pod has neither {PORT} nor {MESH}", f"Add one to the pod template, and {_REPLACE}"
@@ -141,7 +141,7 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
             return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
     wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else []), *([REDIRECT] if is_transparent(pod) else [])]
     if missing := [name for name in wanted if name not in init_containers(pod)]:
-        add = "Set registerPods and run pulumi up, or add the sidecars yourself (docs/applications.md). Then"
+        add = "Set registerPods and run pulumi up, or add the sidecars yourself (docs/how-to/addons/applications.md). Then"
         first = "Only new pods get it:" if settings.get("registerPods") else add
         return f"the pod has no container {missing[0]}", f"{first} {_REPLACE}"
     if _is_meshed(pod) and pod["metadata"].get("labels", {}).get(MESH) != "true":
@@ -171,7 +171,7 @@ def _last_line(facts: Facts) -> str:
 
 def _connect(facts: Facts) -> str:
     if "jq: error" in facts.log or "needs the annotation" in facts.log:
-        return "Correct the pod's annotations, or the port of its probe: docs/applications.md"
+        return "Correct the pod's annotations, or the port of its probe: docs/how-to/addons/applications.md"
     if facts.pod["spec"].get("hostNetwork"):
         return "Remove hostNetwork: such a pod cannot reach the clients"
     if "mesh sync" in facts.log:
@@ -201,7 +201,7 @@ def _check(facts: Facts) -> tuple[str, str]:
         return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
-        remedy = "End the maintenance: docs/workloads.md, Take a pod out"
+        remedy = "End the maintenance: docs/how-to/addons/workloads.md, Take a pod out"
         return f"{instance} is in maintenance at {node}: {check['Notes']}", remedy
     if check["CheckID"].endswith(":closed"):
         return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
@@ -216,7 +216,7 @@ def _check(facts: Facts) -> tuple[str, str]:
         else "accepts connections from Consul's clients"
     )
     ready = f"Make the application ready (the pod: {pod_state(facts.pod)})"
-    return text, f"{ready}. If it is ready, check that it {reach}: docs/workloads.md"
+    return text, f"{ready}. If it is ready, check that it {reach}: docs/how-to/addons/workloads.md"
 
 
 def _cause(facts: Facts, check: Json) -> str:
@@ -266,7 +266,7 @@ def _doubt(upstream: Upstream) -> str:
 def _add_upstream(facts: Facts, upstream: Upstream) -> str:
     add = f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation"
     if facts.settings.get("registerPods") and _is_meshed(facts.pod):
-        return f"{add} {UPSTREAMS} (docs/upstreams.md), and {_REPLACE}"
+        return f"{add} {UPSTREAMS} (docs/how-to/addons/upstreams.md), and {_REPLACE}"
     return f"{add} {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
 
 
@@ -292,7 +292,7 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}
     if (host := address.partition(":")[0]) not in {*aliases, "127.0.0.1"}:
         first = "Only new pods get it:" if facts.settings.get("registerPods") else "Add it to hostAliases, and"
-        return f"the pod has no host alias {host}", f"{first} {_REPLACE}. See docs/upstreams.md"
+        return f"the pod has no host alias {host}", f"{first} {_REPLACE}. See docs/how-to/addons/upstreams.md"
     if _is_outside_mesh(upstream) and _is_plain(upstream):
         return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
     # The terminating gateway stays a healthy endpoint of a service that has lost its instances.
@@ -316,12 +316,16 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
         if intention is None:
             remedy = f"Add {caller} to the list {service} of the setting intentions, and run pulumi up"
             if team := upstream.teams.get(service):
-                remedy = f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: docs/team-rules.md"
+                remedy = f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: docs/how-to/addons/team-rules.md"
             return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":
             team = upstream.teams.get(intention["DestinationName"])
-            where = f" in its ConfigMap in {team}: docs/team-rules.md" if team else ": docs/intentions.md"
+            where = (
+                f" in its ConfigMap in {team}: docs/how-to/addons/team-rules.md"
+                if team
+                else ": docs/how-to/addons/intentions.md"
+            )
             return f"{named} denies the call", f"Change this intention{where}"
         texts.append(f"{named} allows {'only some HTTP requests' if intention.get('Permissions') else 'the call'}")
     return "; ".join(texts) or "the peer decides", ""

@@ -42,7 +42,11 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
         services = [*settings["terminatingGateway"]] if gateway == TERMINATING_GATEWAY else []
     yield Finding("pods", *_pods(server, pods))
     if only and only not in services and gateway != MESH_GATEWAY:
-        yield Finding("upstream", f"{own} has no route to {only}", "Add it to the gateway's setting: docs/gateways.md")
+        yield Finding(
+            "upstream",
+            f"{own} has no route to {only}",
+            "Add it to the gateway's setting: docs/how-to/addons/gateways.md",
+        )
     clusters, entries = envoy_clusters(server, pods[0]), live_entries(server)
     # explain stops at the first fault, so those that affect only some calls come last.
     last: list[Finding] = []
@@ -70,9 +74,11 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
 def _router_step(service: str, entries: ServiceEntries) -> Iterator[Finding]:
     if entries.needs_splitter(service):
         text = f"the gateway answers 503, because Consul misses the resolver of {service} behind its service-router"
-        yield Finding("router", text, "Declare both entries in configEntries: docs/gateways.md, Routers")
+        yield Finding("router", text, "Declare both entries in configEntries: docs/how-to/addons/gateways.md, Routers")
     elif entries.has_router(service):
-        yield Finding("router", f"the service-router of {service} does not apply here: docs/gateways.md, Routers")
+        yield Finding(
+            "router", f"the service-router of {service} does not apply here: docs/how-to/addons/gateways.md, Routers"
+        )
 
 
 def timeout_step(service: str, rules: Sequence[Json], entries: ServiceEntries, count: int) -> tuple[str, str]:
@@ -85,7 +91,7 @@ def timeout_step(service: str, rules: Sequence[Json], entries: ServiceEntries, c
     if any((each or DEFAULT_SECONDS) < allowed and (count or not each) for each in given):
         return text, (
             f"The service's own time-out is {in_words(allowed)}. Unless a shorter one is intended, raise "
-            "the route's timeoutSeconds or TimeoutFilter, and run pulumi up: docs/gateways.md"
+            "the route's timeoutSeconds or TimeoutFilter, and run pulumi up: docs/how-to/addons/gateways.md"
         )
     return text, ""
 
@@ -95,7 +101,7 @@ def _routes(routes: Sequence[Json], only: str | None) -> tuple[str, str]:
         return "Consul has no route for the gateway", "Run pulumi up --refresh"
     routes = [route for route in routes if not only or only in services_of(route)]
     if refused := [reason for route in routes if (reason := refusal(route))]:
-        return refused[0], "Correct the route, or the protocol of its service: docs/gateways.md"
+        return refused[0], "Correct the route, or the protocol of its service: docs/how-to/addons/gateways.md"
     return "Consul accepts the routes", ""
 
 

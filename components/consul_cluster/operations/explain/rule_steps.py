@@ -37,7 +37,7 @@ def _entries(server: Server, metadata: Json, event: Json) -> tuple[str, str]:
     if event.get("involvedObject", {}).get("resourceVersion") != metadata["resourceVersion"]:
         remedy = f"If you have created the namespace again, run pulumi up --refresh. {_read_log(server)}"
         return "the rules sync has not reported on this version of the ConfigMap", remedy
-    remedy = "Correct these entries. The others are in effect: docs/team-rules.md"
+    remedy = "Correct these entries. The others are in effect: docs/how-to/addons/team-rules.md"
     return "; ".join(event["message"].splitlines()), "" if event["type"] == "Normal" else remedy
 
 

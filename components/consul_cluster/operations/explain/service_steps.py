@@ -57,7 +57,10 @@ def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[st
     if obstacle:
         return obstacle
     if problem := service_problems(server).get(f"{namespace}/{name}"):
-        return problem, "Correct the Service: docs/services.md. Until then, Consul does not follow its endpoints"
+        return (
+            problem,
+            "Correct the Service: docs/how-to/addons/services.md. Until then, Consul does not follow its endpoints",
+        )
     return f"{sync} follows the Service", ""
 
 

@@ -26,7 +26,7 @@ def peer(
 ) -> None:
     """Connect the Consul clusters of two stacks as peers, or repair their peering.
 
-    Each stack must have the other in its setting peers, and be up to date: see docs/peering.md.
+    Each stack must have the other in its setting peers, and be up to date: see docs/how-to/addons/peering.md.
 
     The command is safe to repeat, with the stacks in any order. Run it again whenever status says so.
     """

@@ -37,7 +37,7 @@ def shake_hands(first: Side, second: Side) -> None:
             if "within the same cluster" in str(error):
                 raise OperationError(
                     f"Stacks {first.stack} and {second.stack} cannot be peers: one has restored a snapshot of the "
-                    "other, so Consul takes them for one cluster. See docs/peering.md, Limits"
+                    "other, so Consul takes them for one cluster. See docs/how-to/addons/peering.md, Limits"
                 ) from None
             if attempt == _ATTEMPTS:
                 raise OperationError(f"{error}\n{_what_to_check(acceptor, dialer, hosts)}") from None

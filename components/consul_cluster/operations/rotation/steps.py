@@ -175,7 +175,7 @@ def _update(target: Target, before: Step, step: Step) -> RecordedCluster:
         keys = ", ".join(f"{target.project}:{setting}" for setting in ignored)
         raise OperationError(
             f"pulumi up did not change the keys: the program of this stack does not read the setting {keys}. "
-            "Change the value in the program, one step at a time (docs/operations/rotate.md)"
+            "Change the value in the program, one step at a time (docs/how-to/operations/rotate.md)"
         )
     return cluster
 

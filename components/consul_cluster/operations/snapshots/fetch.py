@@ -22,7 +22,7 @@ def fetch(stack: str, cluster: RecordedCluster, snapshot: str, file: Path) -> No
     if not found:
         raise OperationError(
             f"The namespace {cluster.naming.namespace} has no scheduled snapshots: set snapshotSchedule, or name a "
-            "snapshot that you have saved (docs/operations/restore.md)"
+            "snapshot that you have saved (docs/how-to/operations/restore.md)"
         )
     template = json.loads(found)["spec"]["jobTemplate"]["spec"]["template"]
     print("Waiting for a pod that can read the snapshots", flush=True)

@@ -54,7 +54,7 @@ class Agent(JsonModel):
     disk_used_percent: int | None
     """The use of the disk with the agent's data."""
     memory_need_percent: int | None
-    """The agent's need of memory, as a share of its limit: docs/capacity.md."""
+    """The agent's need of memory, as a share of its limit: docs/reference/capacity.md."""
 
 
 class Status(JsonModel):
@@ -203,12 +203,12 @@ def _problems_of_agents(declared: Collection[str], agents: Sequence[Agent]) -> I
         if (agent.disk_used_percent or 0) >= FULL_DISK_PERCENT:
             yield (
                 f"The disk of {agent.name} is {agent.disk_used_percent} % full: "
-                "docs/operations/scale.md, Enlarge the disks"
+                "docs/how-to/operations/scale.md, Enlarge the disks"
             )
         if (agent.memory_need_percent or 0) >= HIGH_NEED_PERCENT:
             yield (
                 f"{agent.name} needs {agent.memory_need_percent} % of its memory limit. Raise the limit"
-                f"{'' if agent.raft else ' or add clients, unless another client is away'}: docs/capacity.md"
+                f"{'' if agent.raft else ' or add clients, unless another client is away'}: docs/reference/capacity.md"
             )
     versions = sorted({agent.version for agent in agents if agent.version})
     if len(versions) > 1:
@@ -238,7 +238,7 @@ def _problems_of_certificates(
         if agent.certificate_expiry and agent.certificate_expiry < renewed:
             yield f"The certificate of {agent.name} ends on {agent.certificate_expiry:%F}: run pulumi up"
     if ca_expiry and ca_expiry < renewed:
-        yield f"The certificate of the CA ends on {ca_expiry:%F}: run pulumi up, or renew your own CA (docs/own-ca.md)"
+        yield f"The certificate of the CA ends on {ca_expiry:%F}: run pulumi up, or renew your own CA (docs/how-to/own-ca.md)"
 
 
 def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: datetime) -> Iterator[str]:
@@ -246,7 +246,10 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
         if name == cluster.naming.logout:
             hours, remedy = 1, "dead pods keep their tokens. Read the log of its last pod"
         else:
-            hours, remedy = int(cluster.settings["snapshotMaxAgeHours"]), "docs/snapshots.md, Know that they work"
+            hours, remedy = (
+                int(cluster.settings["snapshotMaxAgeHours"]),
+                "docs/how-to/addons/snapshots.md, Know that they work",
+            )
         since = _last_success(answers, name) or _time(cron_job["metadata"]["creationTimestamp"])
         if since < now - timedelta(hours=hours):
             yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"
@@ -307,7 +310,7 @@ def as_text(status: Status) -> str:
         + (
             f"last saved {_shown(status.last_snapshot)}, last tested {_shown(status.last_snapshot_test)}"
             if status.snapshots_scheduled
-            else "not scheduled: docs/snapshots.md"
+            else "not scheduled: docs/how-to/addons/snapshots.md"
         ),
         *map(as_line, status.peers),
         "",

@@ -160,7 +160,7 @@ def test_an_unknown_key_names_the_likely_one_and_not_its_value(key: str, likely:
     text = message(**{key: {inside: "LS0tLS1CRUdJTiBQUk"}})
     assert f"consul-cluster:{likely}" in text
     assert "LS0t" not in text
-    assert ("docs/convert.md" in text) == (key.partition(".")[0] in ("server", "global", "ui"))
+    assert ("docs/how-to/convert.md" in text) == (key.partition(".")[0] in ("server", "global", "ui"))
 
 
 STACK = {f"consul-cluster:{key}": value for key, value in as_config(PRODUCTION).items()}

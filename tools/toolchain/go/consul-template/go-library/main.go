@@ -1,4 +1,4 @@
-// The example of docs/programs/go.md: register a service, and hold a lock.
+// The example of docs/how-to/programs/go.md: register a service, and hold a lock.
 package main
 
 import (
