@@ -10,7 +10,8 @@ config:
     requests: { cpu: 500m, memory: 1Gi, ephemeralStorage: 4Gi }
     limits: { cpu: "4", memory: 2Gi, ephemeralStorage: 4Gi }
   # With more than 100 pods in the mesh, set envoyReconnectSeconds. With more than 1,000, also raise the servers' memory.
-  # Run at least three clients, and at least one for every 100 registered pods outside the mesh: docs/reference/capacity.md.
+  # Run at least three clients, and at least one for every 100 registered pods outside the mesh:
+  # docs/reference/capacity.md.
   consul-cluster:clientReplicas: 3
   consul-cluster:clientResources:
     requests: { cpu: 100m, memory: 256Mi, ephemeralStorage: 512Mi }

@@ -74,7 +74,7 @@ def refusals_table() -> str:
     """Return the Markdown table of docs/explanation/security.md."""
     rows = [(row.change, row.reason, row.way) for row in (*REFUSALS, *LIVE_REFUSALS)]
     table = _table(("change", "why it is refused", "what to do"), rows)
-    return re.sub(r"docs/(operations/\w+|platform|own-ca)\.md", r"[\1](\1.md)", table)
+    return re.sub(r"docs/how-to/([\w/-]+)\.md", r"[\1](../how-to/\1.md)", table)
 
 
 def contract(outputs: Iterable[OutputSpec]) -> dict[str, dict[str, Any]]:

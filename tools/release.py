@@ -14,7 +14,7 @@ ROOT = Path(__file__).parents[1]
 
 _UNRELEASED = "## [Unreleased]\n"
 
-_WITH_ADDRESS = ("pyproject.toml", "README.md", "components/README.md", "docs/*.md", "examples/*/README.md")
+_WITH_ADDRESS = ("pyproject.toml", "README.md", "components/README.md", "docs/**/*.md", "examples/*/README.md")
 """The files that name this repository and its last release."""
 
 _FROM_A_RELEASE = {

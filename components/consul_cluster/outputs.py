@@ -1,8 +1,8 @@
 """The outputs of a cluster. Other programs rely on them, so a published name never changes.
 
 Each output is one field here: its type, its description, whether it is a secret, and how to compute its value.
-docs/reference/outputs.md, docs/reference/outputs-contract.json and the plugin's schema are derived from the fields (`make docs` writes the
-files).
+docs/reference/outputs.md, docs/reference/outputs-contract.json and the plugin's schema are derived from the fields
+(`make docs` writes the files).
 """
 
 from collections.abc import Callable, Mapping

@@ -49,7 +49,8 @@ def warnings(
     if update.left_mesh:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there, "
-            "and the mesh sends them no calls. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
+            "and the mesh sends them no calls. If there still are such pods, see "
+            "docs/how-to/addons/mesh.md, Leave the mesh"
         )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

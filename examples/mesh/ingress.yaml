@@ -1,4 +1,5 @@
-# A way into the mesh: the Service `edge` takes calls without mutual TLS, and passes them on to `web`. See docs/how-to/addons/mesh.md
+# A way into the mesh: the Service `edge` takes calls without mutual TLS, and passes them on to `web`.
+# See docs/how-to/addons/mesh.md
 apiVersion: v1
 kind: ServiceAccount
 metadata: { name: edge }

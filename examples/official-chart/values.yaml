@@ -1,4 +1,5 @@
-# Values for HashiCorp's chart 1.9.11: it runs the Gateway API, and uses the servers of this stack. See docs/how-to/addons/official-chart.md.
+# Values for HashiCorp's chart 1.9.11: it runs the Gateway API, and uses the servers of this stack.
+# See docs/how-to/addons/official-chart.md.
 global:
   name: consul-gateways
   enabled: false # no servers, clients or UI

@@ -1,4 +1,5 @@
-# A Service that becomes the service `cart` in Consul, for a namespace in `clientNamespaces`: docs/how-to/addons/services.md
+# A Service that becomes the service `cart` in Consul, for a namespace in `clientNamespaces`:
+# docs/how-to/addons/services.md
 apiVersion: v1
 kind: Service
 metadata:

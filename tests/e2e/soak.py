@@ -90,8 +90,8 @@ def managed(stack: Stack) -> Consul:
 def strike(cluster: LocalKubernetes, stack: Stack, fault: Fault, seconds: float) -> None:
     """Cause a fault after some seconds, at the server that leads then.
 
-    An update fails after any crash in a pod that it has started. So delete these pods, as docs/how-to/operations/upgrade.md
-    tells users to. Older pods must recover by themselves.
+    An update fails after any crash in a pod that it has started. So delete these pods, as
+    docs/how-to/operations/upgrade.md tells users to. Older pods must recover by themselves.
     """
     consul = Consul(stack.kubeconfig, E2E_NAMESPACE)
     before = consul.uids()

@@ -1,4 +1,4 @@
-"""What visitors and services get from the gateways: docs/how-to/addons/gateways.md and docs/how-to/addons/tracing.md."""
+"""The traffic through the gateways: docs/how-to/addons/gateways.md and docs/how-to/addons/tracing.md."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""No call through the mesh fails during a fault or a change, and Envoy gets updates afterwards: docs/reference/faults.md."""
+"""No call in the mesh fails during a fault or a change, and Envoy still gets updates: docs/reference/faults.md."""
 
 import json
 import re
@@ -125,7 +125,7 @@ def servers_away(scene: Scene) -> None:
         scene.consul.kubectl("delete", "pod", *server_names(3), "--force", "--grace-period=0")
         time.sleep(600)
     scene.consul.wait_healthy(seconds=180)
-    # Envoy's longest pause between two attempts: docs/how-to/addons/mesh.md, Faults of Consul.
+    # Envoy's longest pause between two attempts: docs/how-to/addons/mesh.md.
     time.sleep(10)
 
 

@@ -1,4 +1,7 @@
-"""Two stacks in one Kubernetes find each other's services: docs/how-to/addons/peering.md. test_peering_faults.py has the faults."""
+"""Two stacks in one Kubernetes find each other's services: docs/how-to/addons/peering.md.
+
+test_peering_faults.py has the faults.
+"""
 
 import json
 import re

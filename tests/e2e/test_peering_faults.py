@@ -1,4 +1,4 @@
-"""A peering under load through faults and changes, in one Kubernetes and between two: docs/reference/faults.md, Peers."""
+"""A peering under load through faults and changes, in one Kubernetes or two: docs/reference/faults.md, Peers."""
 
 import time
 from collections.abc import Callable, Iterator

@@ -1,4 +1,7 @@
-"""The programs of docs/how-to/programs work as their pages say, also while Consul restarts. One stack serves them all."""
+"""The programs of docs/how-to/programs work as their pages say, also while Consul restarts.
+
+One stack serves them all.
+"""
 
 import json
 import shlex

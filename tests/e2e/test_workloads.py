@@ -1,4 +1,4 @@
-"""Ordinary workloads get the results of docs/how-to/addons/workloads.md, and `consul-cluster explain` names what fails."""
+"""Workloads get the results of docs/how-to/addons/workloads.md, and `consul-cluster explain` names what fails."""
 
 import json
 import re

@@ -41,7 +41,9 @@ WRONG = {
     "consul:serverReplicas: 5": "consul:serverReplicas cannot be used: ... consul-cluster:serverReplicas",
     "consul_cluster:clientReplicas: 5": "consul_cluster:clientReplicas cannot ... consul-cluster:clientReplicas",
     "consul-cluster:server.replicas: 5": "server.replicas cannot ... docs/how-to/convert.md ... serverReplicas",
-    "consul-cluster:global: {datacenter: hidden}": "global cannot ... docs/how-to/convert.md ... consul-cluster:datacenter",
+    "consul-cluster:global: {datacenter: hidden}": (
+        "global cannot ... docs/how-to/convert.md ... consul-cluster:datacenter"
+    ),
     'consul-cluster:caPrivateKey: {"1": LS0tLS1CRUdJTiBQUkhidden}': "caPrivateKey cannot ... caPrivateKeys",
     "consul-cluster:extraEnvironment: {A: hidden, B: [1]}": "extraEnvironment.B cannot",
     "consul-cluster:nodeAddresses: [10.0.1.5/16]": "nodeAddresses[0] ... write 10.0.0.0/16",

@@ -68,7 +68,9 @@ def test_the_readmes_figures_are_those_of_their_pages() -> None:
 def test_the_index_lists_every_page() -> None:
     docs = PROJECT_DIR / "docs"
     listed = {docs / link for link in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text())}
-    assert {*docs.glob("*.md"), *docs.glob("operations/*.md")} - listed == {docs / "README.md"}
+    # The decisions and the programs have an index of their own.
+    pages = {page for page in docs.rglob("*.md") if page.parent.name not in ("adr", "programs")}
+    assert pages - listed == {docs / "README.md"}
 
 
 def test_the_example_settings_are_valid() -> None:
@@ -117,7 +119,7 @@ def figure_of(row: dict[str, str]) -> Figure:
 
 @pytest.mark.parametrize(("page", "start"), [("benchmarks.md", "# Benchmarks"), ("capacity.md", "## Measurements")])
 def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims(page: str, start: str) -> None:
-    text = (PROJECT_DIR / "docs" / page).read_text().partition(start)[2]
+    text = (PROJECT_DIR / "docs/reference" / page).read_text().partition(start)[2]
     tables = re.findall(r"(?:^\|.*\n)+", text, re.MULTILINE)
     assert tables
     for rows in map(benchmark_rows, tables):

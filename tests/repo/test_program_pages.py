@@ -34,7 +34,7 @@ def test_the_settings_of_a_page_are_valid(page: Page) -> None:
     parse(as_config(page.settings)).check_new_cluster()
 
 
-@pytest.mark.parametrize("name", ["access", "dns"])
+@pytest.mark.parametrize("name", ["access", "addons/dns"])
 def test_the_settings_of_the_general_pages_are_valid(name: str) -> None:
     blocks = re.findall(r"```yaml\n(consul-cluster:.*?)```", (FOLDER.parent / f"{name}.md").read_text(), re.DOTALL)
     assert blocks

@@ -145,7 +145,7 @@ def test_permissions_are_minimal() -> None:
 def test_actions_are_pinned_by_commit() -> None:
     """A tag can be moved to another commit. The comment tells readers and Dependabot the version."""
     used: dict[str, set[str]] = {}
-    for file in (*WORKFLOWS, ACTION, *(PROJECT / "docs").glob("*.md")):
+    for file in (*WORKFLOWS, ACTION, *(PROJECT / "docs").rglob("*.md")):
         for line in re.findall(r"^ *(?:- )?uses: (?!\./)(.*)", file.read_text(), re.MULTILINE):
             assert re.fullmatch(r"[\w-]+/[\w/-]+@[0-9a-f]{40} # v\d+\.\d+\.\d+", line), f"{file.name}: {line}"
             used.setdefault(line.partition("@")[0], set()).add(line)

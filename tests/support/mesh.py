@@ -52,16 +52,16 @@ def with_mesh(settings: dict[str, Any], *entries: dict[str, Any], **intentions: 
 
 
 def entries_of(page: str) -> list[dict[str, Any]]:
-    """Return the example of `configEntries` on a page of the manual."""
+    """Return the example of `configEntries` on an add-on's page."""
     (example,) = re.findall(
-        "consul-cluster:configEntries:(.*?)```", (PROJECT_DIR / "docs" / page).read_text(), re.DOTALL
+        "consul-cluster:configEntries:(.*?)```", (PROJECT_DIR / "docs/how-to/addons" / page).read_text(), re.DOTALL
     )
     return yaml.safe_load(example)
 
 
 def settings_of(page: str) -> dict[str, Any]:
-    """Return the settings in the first example on a page of the manual."""
-    example = re.findall("```yaml(.*?)```", (PROJECT_DIR / "docs" / page).read_text(), re.DOTALL)[0]
+    """Return the settings in the first example on an add-on's page."""
+    example = re.findall("```yaml(.*?)```", (PROJECT_DIR / "docs/how-to/addons" / page).read_text(), re.DOTALL)[0]
     return {key.partition(":")[2]: value for key, value in yaml.safe_load(example).items()}
 
 

@@ -7,8 +7,9 @@ from typing import Any, NamedTuple
 CONTRACT = Path(__file__).parents[2] / "docs/reference/outputs-contract.json"
 
 ADVICE = (
-    "The outputs differ from docs/reference/outputs-contract.json. If you added an output, run make docs. A changed name, type "
-    "or secrecy breaks programs that use the output: restore it, or change the contract by hand and inform the users."
+    "The outputs differ from docs/reference/outputs-contract.json. If you added an output, run make docs. A changed "
+    "name, type or secrecy breaks programs that use the output: restore it, or change the contract by hand and inform "
+    "the users."
 )
 
 TYPES: dict[type[object], str] = {str: "string", list: "list of strings", dict: "map of strings"}

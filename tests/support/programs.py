@@ -1,4 +1,4 @@
-"""The programs of docs/how-to/programs, with what their pages leave to the reader, and the application that they find."""
+"""The programs of docs/how-to/programs, with what their pages leave to the reader, and the application they find."""
 
 import json
 import secrets

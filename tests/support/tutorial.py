@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.support.stack import PROJECT_DIR
 
-PAGES = [PROJECT_DIR / "docs" / name for name in ("tutorial.md", "tutorial-mesh.md")]
+PAGES = [PROJECT_DIR / "docs/tutorials" / name for name in ("cluster.md", "mesh.md")]
 
 _BLOCKS = re.compile(r"^```sh\n(.*?)^```\n\n```text\n(.*?)^```", re.DOTALL | re.MULTILINE)
 

@@ -1,4 +1,4 @@
-"""Simulated pods in the mesh through faults, while real pods call each other and are replaced: docs/reference/capacity.md."""
+"""Simulated mesh pods through faults, while real pods call each other and are replaced: docs/reference/capacity.md."""
 
 import json
 import time

@@ -103,7 +103,8 @@ def check_own_backend(given: Variables) -> None:
     if given.stack != given.dev_stack and (public or of_make):
         raise ToolError(
             f"The stack {given.stack} needs its own backend and its own passphrase or secrets provider: those that "
-            f"this shell has from `make env` are for {given.dev_stack} only. Use another shell; see docs/how-to/production.md."
+            f"this shell has from `make env` are for {given.dev_stack} only. Use another shell; see "
+            "docs/how-to/production.md."
         )
 
 

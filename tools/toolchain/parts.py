@@ -307,7 +307,7 @@ PROGRAMS = (
     ),
     GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
 )
-"""Programs that use Consul, on which `make programs` tries the pages in docs/how-to/programs; and a collector of traces."""
+"""Programs that use Consul, on which `make programs` tries the pages in docs/how-to/programs; and a trace collector."""
 
 MACHINE = (
     DebianPart(

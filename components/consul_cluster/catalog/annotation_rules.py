@@ -277,7 +277,8 @@ def _shared_port(upstreams: str, annotation: str, verdict: str) -> Validation:
         f"!variables.meshed || size({shared}) == 0",
         f"{shared}.map(item, 'annotation {annotation}: the port ' + item[size(item) - 1] + ' of ' + item[0] + "
         f"' {verdict}: the pod itself listens at it, and Envoy would take it first. Change one of the two ports. Or "
-        f"remove the upstream, and write {MESH}: {TRANSPARENT}, which needs NET_ADMIN: docs/how-to/addons/transparent-proxy.md')[0]",
+        f"remove the upstream, and write {MESH}: {TRANSPARENT}, which needs NET_ADMIN: "
+        "docs/how-to/addons/transparent-proxy.md')[0]",
     )
 
 

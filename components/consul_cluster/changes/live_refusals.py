@@ -16,8 +16,8 @@ _USED_NAMESPACE = Refusal(
     "the first `pulumi up` of a stack, if its namespace exists and something else created it",
     "the stack would deny the connections of all other pods there, and `pulumi destroy` of a development stack would "
     "delete the namespace with everything in it",
-    "Choose another namespace; or set createNamespace to false to share this one: docs/how-to/platform.md; or, if the stack's "
-    "state is lost, recover it: docs/how-to/operations/recover.md",
+    "Choose another namespace; or set createNamespace to false to share this one: docs/how-to/platform.md; or, if the "
+    "stack's state is lost, recover it: docs/how-to/operations/recover.md",
 )
 _MISSING_NAMESPACE = Refusal(
     "any change, if Kubernetes no longer has the namespace of a cluster that was healthy",

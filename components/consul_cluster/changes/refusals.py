@@ -18,8 +18,8 @@ from consul_cluster.settings.problems import HIDDEN
 
 _NEW_CLUSTER = (
     "Set it back; or create a second stack with the new value in another namespace, move the data there with a "
-    "snapshot (consul-cluster snapshot, docs/how-to/operations/restore.md), then the programs that use the cluster, and "
-    "destroy this stack"
+    "snapshot (consul-cluster snapshot, docs/how-to/operations/restore.md), then the programs that use the cluster, "
+    "and destroy this stack"
 )
 
 
@@ -75,7 +75,7 @@ def _nothing(_compared: Comparison) -> Iterator[Found]:
 
 
 class Refusal(NamedTuple):
-    """A kind of change that is refused: the change as docs/explanation/security.md lists it, the reason, and the safe way.
+    """A kind of refused change: the change as docs/explanation/security.md lists it, the reason, and the safe way.
 
     `find` yields the changes in a comparison of records. Those in live_refusals are found in other ways.
     """
@@ -275,7 +275,8 @@ REFUSALS = (
         "`storageNodes`: another node at a position that a server has used",
         "the server of that volume would start without its data",
         "Set it back, and add nodes at the end only. If a node is gone for good, replace it with a new node of the "
-        "same name. If it never existed, remove its server first: docs/how-to/operations/scale.md, Take nodes out",
+        "same name. If it never existed, remove its server first: docs/how-to/operations/scale.md, "
+        "Take nodes out of storageNodes",
         _moved_volumes,
     ),
     Refusal(

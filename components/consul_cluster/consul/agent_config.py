@@ -220,8 +220,9 @@ def default_server_config(settings: Settings) -> dict[str, Any]:
 def default_client_config() -> dict[str, Any]:
     """Return the keys of clients alone for which the cluster's owner may set other values.
 
-    Servers keep a client's cache current, and it still answers when no server does: docs/how-to/addons/dns.md. The age applies only
-    to prepared queries, which Consul would otherwise never run again (entryExceedsMaxAge in agent/cache/cache.go).
+    Servers keep a client's cache current, and it still answers when no server does: docs/how-to/addons/dns.md. The age
+    applies only to prepared queries, which Consul would otherwise never run again (entryExceedsMaxAge in
+    agent/cache/cache.go).
     """
     return {"dns_config": {"use_cache": True, "cache_max_age": "1ms"}}
 

@@ -1,4 +1,4 @@
-"""The config entries of the gateways, and the settings with which one would not serve: docs/how-to/addons/gateways.md. Pure."""
+"""The gateways' config entries, and the settings that break a gateway: docs/how-to/addons/gateways.md. Pure."""
 
 from collections.abc import Iterator
 from typing import Any, NamedTuple

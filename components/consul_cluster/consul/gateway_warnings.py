@@ -62,7 +62,8 @@ def _of_load_balancers(naming: Naming, settings: Settings) -> Iterator[str]:
         if any(re.search("proxy.?protocol[^=]*=(?!false|none)", f"{key}={value}") for key, value in annotations):
             yield (
                 f"serviceMetadata.{name}: Consul's API gateway cannot read the PROXY protocol. Let the load balancer "
-                "keep the visitor's address, or send X-Forwarded-For: docs/how-to/addons/gateways.md, The visitor's address"
+                "keep the visitor's address, or send X-Forwarded-For: "
+                "docs/how-to/addons/gateways.md, The visitor's address"
             )
 
 

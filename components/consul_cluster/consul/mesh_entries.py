@@ -1,4 +1,4 @@
-"""The config entries that the ACL Job writes (docs/how-to/addons/intentions.md), and the services that they name. Pure."""
+"""The config entries that the ACL Job writes (docs/how-to/addons/intentions.md), and the services they name. Pure."""
 
 import json
 import re

@@ -1,4 +1,4 @@
-"""What tracing needs besides the bootstrap: a check by Envoy, and sampling at gateways. See docs/how-to/addons/tracing.md."""
+"""Tracing, besides the bootstrap: a check by Envoy, and sampling at gateways. See docs/how-to/addons/tracing.md."""
 
 import json
 from typing import Any

@@ -65,7 +65,8 @@ def run(
         raise OperationError(f"{_shown(command)} did not end within {timeout_seconds} s") from None
     except FileNotFoundError:
         raise OperationError(
-            f"{command[0]} is not on the PATH: install it, or set the PATH of this shell as docs/how-to/operations/README.md says"
+            f"{command[0]} is not on the PATH: install it, or set the PATH of this shell as "
+            "docs/how-to/operations/README.md says"
         ) from None
     printed = (result.stdout or b"").decode()
     if result.returncode != 0:

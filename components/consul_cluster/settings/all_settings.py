@@ -1,8 +1,8 @@
 """All settings of a stack, in one model, and the rules between settings of several topics. Pure.
 
 Each topic is a class in a file of its own, and each setting is one field of it: its type, its default, and a `Setting`
-that documents it. Error messages, Pulumi.yaml, docs/reference/settings.md, the plugin's schema and the refusals are derived from
-these fields (`make docs` writes the files).
+that documents it. Error messages, Pulumi.yaml, docs/reference/settings.md, the plugin's schema and the refusals are
+derived from these fields (`make docs` writes the files).
 """
 
 from collections.abc import Iterable, Iterator

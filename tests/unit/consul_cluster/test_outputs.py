@@ -1,4 +1,4 @@
-"""The outputs are an API: other programs rely on their names, types and secrecy (docs/reference/outputs-contract.json)."""
+"""The outputs are an API: programs rely on their names, types and secrecy (docs/reference/outputs-contract.json)."""
 
 from typing import Any
 

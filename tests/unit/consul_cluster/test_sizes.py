@@ -86,7 +86,7 @@ def containers(value: Any) -> Iterator[dict[str, Any]]:
 
 @pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
 def test_two_settings_limit_the_processors_of_every_container(kind: str) -> None:
-    """A namespace may have a quota for CPU limits, and then refuses pods without one: docs/how-to/troubleshooting.md."""
+    """A namespace with a quota for CPU limits refuses pods without one: docs/how-to/troubleshooting.md."""
     limited = Resources(requests=ResourceAmounts(cpu="1"), limits=ResourceAmounts(cpu="2"))
     settings = production(server_resources=limited, client_resources=limited, client_kind=kind, **SNAPSHOTS)
     found = [container for inputs in declare(settings).inputs.values() for container in containers(inputs)]

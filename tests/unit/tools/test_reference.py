@@ -25,8 +25,8 @@ OUTPUT = OutputSpec("gossipKey", "string", True, True, "The key.")
 @pytest.fixture
 def copy(tmp_path: Path) -> Path:
     """Return a copy of the generated files."""
-    (tmp_path / "docs").mkdir()
     for file in FILES:
+        (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / file, tmp_path / file)
     return tmp_path
 

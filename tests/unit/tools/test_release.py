@@ -49,7 +49,7 @@ def test_the_version_and_the_links_to_this_repository_are_replaced(tmp_path: Pat
         "[settings](https://{address}/blob/v{version}/docs/reference/settings.md), [issues](https://{address}/issues)\n"
         "pulumi package add {address}/plugin@v{version} # not github.com/our/consul-k8s/plugin@v0.9.0\n"
     )
-    (tmp_path / "docs").mkdir()
+    (tmp_path / "docs/how-to").mkdir(parents=True)
     written = {"pyproject.toml": project, "README.md": page, "docs/how-to/other-languages.md": page}
     last = {"address": "github.com/OWNER/REPOSITORY", "version": "0.1.0"}
     for file, text in written.items():
@@ -70,7 +70,7 @@ def test_the_version_and_the_links_to_this_repository_are_replaced(tmp_path: Pat
 )
 def test_pages_have_no_placeholder_and_a_release_writes_its_address(tmp_path: Path, page: str, released: str) -> None:
     assert "OWNER/REPOSITORY" not in (ROOT / page).read_text()
-    (tmp_path / page).parent.mkdir(exist_ok=True)
+    (tmp_path / page).parent.mkdir(parents=True, exist_ok=True)
     for file in ("pyproject.toml", page):
         (tmp_path / file).write_text((ROOT / file).read_text())
     write_version(tmp_path, "github.com/our/consul", "9.0.0")

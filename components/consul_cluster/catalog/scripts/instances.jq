@@ -1,4 +1,5 @@
-# Print for each key its instances, or the problem that keeps its Service from being registered: docs/how-to/addons/services.md.
+# Print for each key its instances, or the problem that keeps its Service from being registered:
+# docs/how-to/addons/services.md.
 # The inputs are lists of Services and of EndpointSlices. sync.sh describes the variables.
 
 def annotation($name): .metadata.annotations["consul-cluster/" + $name] // "" | trimmed;

@@ -134,7 +134,8 @@ apply_entries() {
     [ -s names ] || [ -s own ] || return 0
     ! taken=$(sort names foreign | uniq -d | head -n 10 | grep .) ||
         refuse "Consul already has these entries, and this stack did not write them: $(one_line "$taken")" \
-            "Remove them from the settings, or hand them over to the stack: docs/how-to/addons/intentions.md, Entries of others"
+            "Remove them from the settings, or hand them over to the stack:" \
+            "docs/how-to/addons/intentions.md, Entries of others"
     start_trial
     make_plan || refuse "$(head -n 4 refusals | cut -c 1-400)" \
         "Correct the settings intentions and configEntries, or the entry that Consul names"

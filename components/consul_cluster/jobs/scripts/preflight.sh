@@ -114,7 +114,8 @@ refuse_servers() {
     case $1 in
     *"Resolving timed out"* | *"Could not resolve host"*)
         fail "Pods of this cluster cannot resolve names. Their DNS server: $(grep nameserver /etc/resolv.conf)" \
-            "Check that it answers. If dnsAddresses is set, it must allow this server: docs/how-to/platform.md, Limit the DNS servers."
+            "Check that it answers. If dnsAddresses is set, it must allow this server:" \
+            "docs/how-to/platform.md, Limit the DNS servers."
         ;;
     *"asked itself: none)"*)
         echo '"asked itself: none": the server has no running pod.' \
@@ -169,7 +170,8 @@ check_keys() {
         echo "allowDegraded is true, so the update goes on."
     elif [ "$counts" ] && found=$(unready_keys "$counts" | grep .); then
         fail "The members are not ready for the gossip keys of the setting gossipKeys. Their keys have not changed." "$found" \
-            "If gossipKeys has changed, set it back and run pulumi up. See docs/how-to/operations/rotate.md, Rotate the gossip key."
+            "If gossipKeys has changed, set it back and run pulumi up." \
+            "See docs/how-to/operations/rotate.md, Rotate the gossip key."
     fi
 }
 

@@ -1,1 +1,1 @@
-"""The command `consul-cluster convert`: docs/how-to/convert.md. conversion.py has its steps; only cli.py is not pure."""
+"""The command `consul-cluster convert`: docs/how-to/convert.md. conversion.py has the steps; only cli.py is impure."""

@@ -89,7 +89,10 @@ def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
     else:
         yield "port", ", ".join(f"port-{port}={port}" if ports[1:] else port for port in ports)
     if pod.names[1:]:
-        text = f"all ports are one service, {pod.names[0]}: check that its callers may use them all (docs/how-to/addons/ports.md)"
+        text = (
+            f"all ports are one service, {pod.names[0]}: check that its callers may use them all "
+            "(docs/how-to/addons/ports.md)"
+        )
         yield Note(source, f"{CHART}connect-service", text)
 
 
@@ -169,7 +172,10 @@ def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Ann
         if found := re.fullmatch(rf"(?P<name>{LABEL})(\.svc)?(\.default(\.ns|\.ap)?)* *: *(?P<port>\d{{1,5}})", item):
             wanted.append((found["name"], found["port"]))
         else:
-            text = "an upstream is a local SERVICE:PORT: reach a peer or a query through a resolver (docs/how-to/addons/peering.md)"
+            text = (
+                "an upstream is a local SERVICE:PORT: reach a peer or a query through a resolver "
+                "(docs/how-to/addons/peering.md)"
+            )
             yield Note(source, f"{key}[{index}]", text)
     for other in pods:
         if any(name in other.names[1:] for name, _ in wanted):

@@ -16,11 +16,19 @@ _PEERS = (
 )
 _BY_HAND = {
     **dict.fromkeys(("ExportedServices", "PeeringAcceptor", "PeeringDialer"), _PEERS),
-    "IngressGateway": "API gateways replace ingress gateways: write its listeners in apiGateways (docs/how-to/addons/gateways.md)",
-    "TerminatingGateway": "its services need addresses: set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)",
+    "IngressGateway": (
+        "API gateways replace ingress gateways: write its listeners in apiGateways (docs/how-to/addons/gateways.md)"
+    ),
+    "TerminatingGateway": (
+        "its services need addresses: set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)"
+    ),
     "Registration": "services outside Kubernetes are a setting: set externalServices (docs/how-to/addons/services.md)",
-    "GatewayClassConfig": "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/how-to/addons/gateways.md)",
-    "JWTProvider": "it may have keys and local files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)",
+    "GatewayClassConfig": (
+        "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/how-to/addons/gateways.md)"
+    ),
+    "JWTProvider": (
+        "it may have keys and local files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)"
+    ),
 }
 _NO_KIND = (
     "nothing corresponds to this kind: do without it, or keep the chart for it (docs/how-to/addons/official-chart.md)"
@@ -53,8 +61,12 @@ _OMITTED = {
     key: text
     for keys, text in {
         "namespace": "Consul has one namespace here: check that the service's name is unique",
-        "mode transparentProxy": "the transparent proxy has no options: check the pods (docs/how-to/addons/transparent-proxy.md)",
-        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": "pods open ports by an annotation: see docs/how-to/addons/ports.md",
+        "mode transparentProxy": (
+            "the transparent proxy has no options: check the pods (docs/how-to/addons/transparent-proxy.md)"
+        ),
+        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": (
+            "pods open ports by an annotation: see docs/how-to/addons/ports.md"
+        ),
         "meshGateway peering": "it matters only with peers: if you have any, set peers (docs/how-to/addons/peering.md)",
         "rateLimits prioritizeByLocality failoverPolicy": "it needs Consul Enterprise: do without it",
     }.items()

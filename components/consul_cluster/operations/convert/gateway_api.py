@@ -70,7 +70,10 @@ def convert_gateway(
         if not admitting:
             yield Note(route.source, "", "no listener for HTTP or TCP admits the route: write it in apiGateways")
         for index, rule in enumerate(list_at(route.data, "spec", "rules")):
-            text = "a rule with more than a prefix and a Service is left out: write an http-route (docs/how-to/addons/gateways.md)"
+            text = (
+                "a rule with more than a prefix and a Service is left out: write an http-route "
+                "(docs/how-to/addons/gateways.md)"
+            )
             yield from (Note(route.source, f"spec.rules.{index}.{path}", text) for path in _others(rule, _OF_RULE))
     service_type = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType")
     for index, listener in enumerate(listeners):

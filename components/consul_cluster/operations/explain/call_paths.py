@@ -35,7 +35,8 @@ def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if not upstream.cluster_ips:
         return f"no Service with a cluster IP leads to {name}", (
             "Create a Service that selects only its pods, "
-            f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: docs/how-to/addons/transparent-proxy.md"
+            f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: "
+            "docs/how-to/addons/transparent-proxy.md"
         )
     return f"Envoy sends calls for the cluster IP {', '.join(upstream.cluster_ips)} to {name}", ""
 

@@ -141,7 +141,10 @@ def _sidecar(facts: Facts) -> tuple[str, str]:
             return f"the namespace {namespace} is not in {setting}", f"Add it, run pulumi up, and {_REPLACE}"
     wanted = [facts.sidecar, *([ENVOY] if _is_meshed(pod) else []), *([REDIRECT] if is_transparent(pod) else [])]
     if missing := [name for name in wanted if name not in init_containers(pod)]:
-        add = "Set registerPods and run pulumi up, or add the sidecars yourself (docs/how-to/addons/applications.md). Then"
+        add = (
+            "Set registerPods and run pulumi up, or add the sidecars yourself "
+            "(docs/how-to/addons/applications.md). Then"
+        )
         first = "Only new pods get it:" if settings.get("registerPods") else add
         return f"the pod has no container {missing[0]}", f"{first} {_REPLACE}"
     if _is_meshed(pod) and pod["metadata"].get("labels", {}).get(MESH) != "true":
@@ -316,7 +319,10 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
         if intention is None:
             remedy = f"Add {caller} to the list {service} of the setting intentions, and run pulumi up"
             if team := upstream.teams.get(service):
-                remedy = f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: docs/how-to/addons/team-rules.md"
+                remedy = (
+                    f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: "
+                    "docs/how-to/addons/team-rules.md"
+                )
             return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":

@@ -238,7 +238,10 @@ def _problems_of_certificates(
         if agent.certificate_expiry and agent.certificate_expiry < renewed:
             yield f"The certificate of {agent.name} ends on {agent.certificate_expiry:%F}: run pulumi up"
     if ca_expiry and ca_expiry < renewed:
-        yield f"The certificate of the CA ends on {ca_expiry:%F}: run pulumi up, or renew your own CA (docs/how-to/own-ca.md)"
+        yield (
+            f"The certificate of the CA ends on {ca_expiry:%F}: run pulumi up, or renew your own CA "
+            "(docs/how-to/own-ca.md)"
+        )
 
 
 def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: datetime) -> Iterator[str]:
