@@ -97,7 +97,7 @@ docs: $(INSTALLED) ## Generate the reference pages and Pulumi.yaml's settings
 	@$(VENV)/python -m tools.reference
 
 .PHONY: bench
-bench: tools checkers ## Measure, and print the tables of docs/reference/benchmarks.md and docs/reference/capacity.md
+bench: tools checkers ## Measure, and print the tables of docs/reference/benchmarks.md
 	$(VENV)/python -m tools.bench
 
 ##@ Prepare

@@ -117,9 +117,8 @@ def figure_of(row: dict[str, str]) -> Figure:
     return Figure(what, against, aim.removesuffix(" (missed)"), result.partition(" ")[2], samples, others)
 
 
-@pytest.mark.parametrize(("page", "start"), [("benchmarks.md", "# Benchmarks"), ("capacity.md", "## Measurements")])
-def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims(page: str, start: str) -> None:
-    text = (PROJECT_DIR / "docs/reference" / page).read_text().partition(start)[2]
+def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims() -> None:
+    text = (PROJECT_DIR / "docs/reference/benchmarks.md").read_text()
     tables = re.findall(r"(?:^\|.*\n)+", text, re.MULTILINE)
     assert tables
     for rows in map(benchmark_rows, tables):

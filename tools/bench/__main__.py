@@ -1,7 +1,4 @@
-"""Print the tables of docs/reference/benchmarks.md and docs/reference/capacity.md.
-
-Run `make bench`, or `python -m tools.bench --only mesh`.
-"""
+"""Print the tables of docs/reference/benchmarks.md: `make bench`, or `python -m tools.bench --only mesh`."""
 
 import tempfile
 from enum import StrEnum

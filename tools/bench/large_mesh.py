@@ -1,4 +1,4 @@
-"""Simulated mesh pods through faults, while real pods call each other and are replaced: docs/reference/capacity.md."""
+"""Faults with simulated pods in the mesh, while real pods call each other: docs/reference/benchmarks.md."""
 
 import json
 import time
