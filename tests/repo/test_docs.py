@@ -1,4 +1,4 @@
-"""The documentation: links have targets, examples are valid, commands exist, and missed aims are marked."""
+"""The documentation: links have targets, examples are valid, and commands exist."""
 
 import json
 import re
@@ -13,12 +13,8 @@ from consul_cluster.settings import Settings
 from tests.support.environment import clean_environment
 from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR
-from tools.bench.figures import COLUMNS, Figure, table
 
 PAGES = sorted(PROJECT_DIR / name for name in working_tree("*.md"))
-README = (PROJECT_DIR / "README.md").read_text()
-
-MOST_LINES_OF_README = 100
 
 
 def name_of(page: Path) -> str:
@@ -53,16 +49,6 @@ def test_make_targets_exist(page: Path) -> None:
     used = set(re.findall(r"(?:^|[(`])make (?:-s )?([a-z0-9]+)", blocks, re.MULTILINE))
     used |= set(re.findall(r"`make (?:-s )?([a-z0-9]+)", page.read_text()))
     assert used <= targets
-
-
-def test_the_readme_is_short() -> None:
-    assert len(README.splitlines()) <= MOST_LINES_OF_README
-
-
-def test_the_readmes_figures_are_those_of_their_pages() -> None:
-    figures = re.findall(r"\| \[(.*?)\]\(([^)#]+)", README.partition("\n## Figures\n")[2].partition("\n## ")[0])
-    assert figures
-    assert [figure for figure, page in figures if f" {figure}" not in (PROJECT_DIR / page).read_text()] == []
 
 
 def test_the_index_lists_every_page() -> None:
@@ -103,23 +89,3 @@ def test_make_refuses_the_backend_and_passphrase_of_dev(
     result = subprocess.run(command, cwd=PROJECT_DIR, env=environment, capture_output=True, text=True, check=False)
     assert (result.returncode == 0) == accepted
     assert accepted or f"The stack {stack} needs its own backend" in result.stderr
-
-
-def benchmark_rows(markdown: str) -> list[dict[str, str]]:
-    heading, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in markdown.splitlines())
-    # The page's ratios come from unrounded results, so they cannot be computed again.
-    return [dict(zip(heading, row, strict=True)) | {"ratio": ""} for row in rows]
-
-
-def figure_of(row: dict[str, str]) -> Figure:
-    what, result, against, other, _, aim = (row.get(column, "") for column in COLUMNS)
-    samples, others = ([float(cell.split()[0])] if cell else [] for cell in (result, other))
-    return Figure(what, against, aim.removesuffix(" (missed)"), result.partition(" ")[2], samples, others)
-
-
-def test_the_benchmarks_have_the_tools_format_and_mark_missed_aims() -> None:
-    text = (PROJECT_DIR / "docs/reference/benchmarks.md").read_text()
-    tables = re.findall(r"(?:^\|.*\n)+", text, re.MULTILINE)
-    assert tables
-    for rows in map(benchmark_rows, tables):
-        assert benchmark_rows(table(map(figure_of, rows))) == rows

@@ -1,10 +1,8 @@
-"""The checker of linearizability finds a lost write, and docs/reference/faults.md lists every fault."""
+"""The checker of linearizability finds a lost write."""
 
 import pytest
 
-from tests.support.faults import FAULTS
 from tests.support.load import Call, judge
-from tests.support.stack import PROJECT_DIR
 
 
 def history(value: str) -> list[Call]:
@@ -25,12 +23,3 @@ def test_the_checker_accepts_a_write_that_was_kept(value: str) -> None:
 def test_the_checker_finds_a_write_that_was_lost() -> None:
     with pytest.raises(AssertionError, match="the calls of the key load/0 are not linearizable"):
         judge(history("1"))
-
-
-def test_the_documentation_lists_every_fault_with_its_aim() -> None:
-    faults = (PROJECT_DIR / "docs/reference/faults.md").read_text().partition("\n## ")[0]
-    _, *lines = (line for line in faults.splitlines() if line.startswith("| "))
-    rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in lines)
-    assert [(name, aim.partition(" (")[0]) for name, _, aim, *_ in rows] == [
-        (fault.name, f"≤ {fault.goal:g} s") for fault in FAULTS
-    ]

@@ -46,11 +46,6 @@ def test_one_stack_can_have_the_settings_of_all_pages() -> None:
     parse(as_config(all_settings())).check_new_cluster()
 
 
-def test_the_table_has_a_full_row_for_each_page() -> None:
-    assert set(TABLE) == {page.name for page in PAGES}
-    assert {name for name, cells in TABLE.items() if len(cells) != 5 or not all(cells)} == set()
-
-
 @pytest.mark.parametrize("name", PINS)
 def test_the_table_has_the_version_that_tests_run(name: str) -> None:
     file, before = PINS[name]

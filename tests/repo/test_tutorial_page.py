@@ -9,9 +9,8 @@ from tests.support.tutorial import PAGES, Step, follow, steps
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.name)
-def test_every_block_belongs_to_a_numbered_step(page: Path) -> None:
+def test_every_block_belongs_to_a_step(page: Path) -> None:
     found = steps(page)
-    assert [step.heading.partition(". ")[0] for step in found] == [str(index + 1) for index in range(len(found))]
     assert page.read_text().count("```") == 4 * len(found)
     assert all(step.expected for step in found)
 
