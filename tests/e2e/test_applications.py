@@ -3,15 +3,7 @@
 import json
 import time
 
-from tests.support.applications import (
-    account,
-    application,
-    instances,
-    sidecar_log,
-    tokens_of,
-    unharmed,
-    workload,
-)
+from tests.support.applications import account, application, instances, sidecar_log, tokens_of, unharmed, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import pod, running
 from tests.support.stack import Stack

@@ -3,12 +3,7 @@
 from collections.abc import Mapping
 
 import pulumi
-from pulumi_kubernetes.core.v1 import (
-    KeyToPathArgsDict,
-    SecretVolumeSourceArgsDict,
-    VolumeArgsDict,
-    VolumeMountArgsDict,
-)
+from pulumi_kubernetes.core.v1 import KeyToPathArgsDict, SecretVolumeSourceArgsDict, VolumeArgsDict, VolumeMountArgsDict
 
 from consul_cluster.agents.token_secrets import Acl, token_file
 from consul_cluster.consul.agent_config import (

@@ -20,13 +20,7 @@ from pulumi_kubernetes.core.v1 import (
 )
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
-from consul_cluster.agents.additions import (
-    TEMPORARY_MOUNT,
-    extra_mounts,
-    extra_volumes,
-    sidecar_volumes,
-    sidecars,
-)
+from consul_cluster.agents.additions import TEMPORARY_MOUNT, extra_mounts, extra_volumes, sidecar_volumes, sidecars
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.memory import go_environment
 from consul_cluster.agents.mounts import (

@@ -12,12 +12,7 @@ from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.redirect import with_redirect
-from consul_cluster.catalog.sidecar import (
-    Sidecar,
-    jq_program,
-    registration_sidecar,
-    sleep_before_stop,
-)
+from consul_cluster.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT, CLOSED, ENVOY, MESH_LABELS, OPEN, PORTS_LABEL

@@ -26,11 +26,7 @@ from consul_cluster.mesh.envoy import cluster_mesh_sidecar, join_command, most_r
 from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.network.services import create_gateway_services
-from consul_cluster.settings.gateway_settings import (
-    MESH_GATEWAY,
-    GatewayPods,
-    gateway_service,
-)
+from consul_cluster.settings.gateway_settings import MESH_GATEWAY, GatewayPods, gateway_service
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60

@@ -11,13 +11,7 @@ from consul_cluster import registration_sidecar
 from consul_cluster.catalog.admission import pod_additions
 from tests.support.applications import account, admitted, application, tried, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.mesh import (
-    CURL,
-    call,
-    healthy_proxies,
-    one_of,
-    running_examples,
-)
+from tests.support.mesh import CURL, call, healthy_proxies, one_of, running_examples
 from tests.support.pods import running
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import Stack

@@ -8,16 +8,7 @@ from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_PRODUCTION
 from tests.support.stack import Stack
-from tests.support.ways import (
-    PROGRAM,
-    WAYS,
-    check_outputs,
-    crashing,
-    failed_update,
-    hurried,
-    nothing_lost,
-    save_plan,
-)
+from tests.support.ways import PROGRAM, WAYS, check_outputs, crashing, failed_update, hurried, nothing_lost, save_plan
 from tests.support.writes import writes
 from tools.devcluster.faults import kill
 

@@ -4,11 +4,12 @@ A change of an identity replaces resources of existing stacks: give the resource
 the last version replaces nothing. `pytest tests/unit --snapshot-update` updates the snapshots; review their diff.
 """
 
+import hashlib
+
 import pytest
 from syrupy.assertion import SnapshotAssertion
 from syrupy.extensions.single_file import SingleFileAmberSnapshotExtension
 
-from consul_cluster.settings import Settings
 from tests.support.graph import SNAPSHOTS, declare, development, production
 from tests.support.own_ca import own_ca
 
@@ -16,24 +17,10 @@ ENVIRONMENTS = {
     "development": development(ingress_enabled=True, ingress_host="consul.localhost"),
     "production": production(**SNAPSHOTS),
 }
-KINDS = [
-    *("ConsulCluster", "ConsulClusterOutputs"),
-    *("ConfigMap", "CronJob", "Ingress", "Job", "Namespace", "NetworkPolicy", "PersistentVolume"),
-    *(
-        "PersistentVolumeClaim",
-        "PodDisruptionBudget",
-        "Secret",
-        "SecretPatch",
-        "Service",
-        "ServiceAccount",
-        "StatefulSet",
-        "Stash",
-    ),
-    *("CertRequest", "LocallySignedCert", "PrivateKey", "SelfSignedCert", "RandomId", "RandomPassword"),
-]
 
+COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
 
-# Every feature that declares a resource.
+# Every feature that declares or changes a resource.
 EVERYTHING = {
     **SNAPSHOTS,
     "peers": {"west": {"addresses": ["198.51.100.0/24"], "exports": ["web"]}},
@@ -50,8 +37,20 @@ EVERYTHING = {
     "service_logins": ["shop/web"],
     "access_tokens": {"vault": {"keys": {"vault/": "write"}}},
     "intentions": {"db": ["web"]},
+    "team_rules": True,
+    "mesh_access_logs": True,
+    "config_entries": [
+        {"Kind": "proxy-defaults", "Config": {"envoy_extra_static_clusters_json": COLLECTOR}},
+        {"Kind": "service-defaults", "Name": "shop", "Protocol": "http"},
+    ],
+    "metrics_sinks": {"statsd": "statsd.metrics:8125"},
+    "ui_metrics_url": "http://prometheus.watching:9090",
+    "check_addresses": ["192.0.2.128/25"],
+    "node_addresses": ["10.0.0.0/16"],
     "failover": {"db": ["west"]},
-    "api_gateways": {"door": {"listeners": [{"port": 80, "service": "web"}]}},
+    "api_gateways": {
+        "door": {"listeners": [{"port": 80, "routes": [{"service": "shop"}]}, {"port": 81, "service": "web"}]}
+    },
     "terminating_gateway": {"billing": {}},
     "mesh_gateway_address": "192.0.2.2",
     "server_addresses": ["192.0.2.10", "192.0.2.11", "192.0.2.12"],
@@ -72,6 +71,27 @@ ALTERNATIVES = {
 }
 STACKS = ENVIRONMENTS | {"everything": development(**EVERYTHING), "alternatives": development(**ALTERNATIVES)}
 
+_COMMON = """
+    CertRequest ConfigMap ConsulCluster ConsulClusterOutputs Job LocallySignedCert Namespace NetworkPolicy
+    PersistentVolumeClaim PodDisruptionBudget PrivateKey RandomPassword Secret SecretPatch SelfSignedCert Service
+    ServiceAccount Stash StatefulSet
+"""
+KINDS = {
+    "development": f"{_COMMON} Ingress PersistentVolume RandomId".split(),
+    "production": f"{_COMMON} CronJob".split(),
+    "everything": f"""
+        {_COMMON} ClusterRole ClusterRoleBinding CronJob Deployment Ingress MutatingAdmissionPolicy
+        MutatingAdmissionPolicyBinding PersistentVolume PodMonitor PriorityClass PrometheusRule RandomId
+        Role RoleBinding ServiceMonitor ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
+    """.split(),
+    # Its other kinds are in the stacks above, or have the fingerprint of a CA that is new in each run.
+    "alternatives": ["Certificate", "CertificateRequest", "ConfigMapPatch", "DaemonSet"],
+}
+
+# The keys whose long values are programs, CEL expressions or generated JSON.
+_CODE = {"command", "expression", "messageExpression", "patch", "mesh-patch", "consul-consul-dashboard.json"}
+_LONGEST_CODE = 120
+
 
 @pytest.fixture
 def snapshot(snapshot: SnapshotAssertion) -> SnapshotAssertion:
@@ -79,20 +99,37 @@ def snapshot(snapshot: SnapshotAssertion) -> SnapshotAssertion:
     return snapshot.use_extension(SingleFileAmberSnapshotExtension)
 
 
-@pytest.mark.parametrize("kind", KINDS)
-@pytest.mark.parametrize("environment", ENVIRONMENTS)
-def test_inputs(environment: str, kind: str, snapshot: SnapshotAssertion) -> None:
-    assert declare(ENVIRONMENTS[environment]).of_kind(kind) == snapshot
-
-
-@pytest.mark.parametrize("settings", ENVIRONMENTS.values(), ids=ENVIRONMENTS)
-def test_every_kind_has_a_snapshot(settings: Settings) -> None:
-    assert {name.split()[0] for name in declare(settings).inputs} <= set(KINDS)
-
-
-@pytest.mark.parametrize("environment", STACKS)
-def test_identities(environment: str, snapshot: SnapshotAssertion, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Compare the URN of each resource, which has its type and name, and its parent's URN."""
-    # The mock issuer returns no real certificate.
+@pytest.fixture(autouse=True)
+def _accepted_issuer(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Skip the check of the issuer's certificate: the mock issuer returns no real one."""
     monkeypatch.setattr("consul_cluster.trust.cert_manager.trial_problem", lambda *_: "")
-    assert sorted(declare(STACKS[environment]).identities) == snapshot
+
+
+def readable(value, key=""):
+    """Return inputs with a hash in the place of each program and each long CEL expression."""
+    if isinstance(value, dict):
+        return {name: readable(each, name) for name, each in value.items()}
+    if isinstance(value, list):
+        return [readable(each, key) for each in value]
+    if isinstance(value, str) and key in _CODE and len(value) > _LONGEST_CODE:
+        return f"<{len(value)} characters, SHA-256 {hashlib.sha256(value.encode()).hexdigest()[:12]}>"
+    return value
+
+
+@pytest.mark.parametrize(("stack", "kind"), [(stack, kind) for stack, kinds in KINDS.items() for kind in kinds])
+def test_inputs(stack: str, kind: str, snapshot: SnapshotAssertion) -> None:
+    resources = declare(STACKS[stack]).of_kind(kind)
+    assert resources
+    assert readable(resources) == snapshot
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_every_kind_has_a_snapshot(stack: str) -> None:
+    others = KINDS["everything"] if stack == "alternatives" else []
+    assert {name.split()[0] for name in declare(STACKS[stack]).inputs} - {*KINDS[stack], *others} == set()
+
+
+@pytest.mark.parametrize("stack", STACKS)
+def test_identities(stack: str, snapshot: SnapshotAssertion) -> None:
+    """Compare the URN of each resource, which has its type and name, and its parent's URN."""
+    assert sorted(declare(STACKS[stack]).identities) == snapshot
