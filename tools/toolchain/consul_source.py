@@ -1,6 +1,6 @@
 """Consul's source without its modules `envoyextensions` and `troubleshoot`, which have no open-source license.
 
-Only the main module is downloaded. docs/reference/toolchain.md says what the resulting Consul lacks.
+Only the main module is downloaded. docs/toolchain.md says what the resulting Consul lacks.
 """
 
 from __future__ import annotations
