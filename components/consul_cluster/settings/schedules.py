@@ -1,11 +1,14 @@
 """Schedules of CronJobs. Pure.
 
+cronsim parses and evaluates them. It follows Debian's cron, so this module translates what Kubernetes reads otherwise.
 https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/#schedule-syntax
 """
 
 import re
-from datetime import date, timedelta
-from itertools import pairwise
+from datetime import datetime
+from itertools import pairwise, takewhile
+
+from cronsim import CronSim, CronSimError
 
 from consul_cluster.settings.problems import Refusal
 
@@ -21,9 +24,9 @@ _NICKNAMES = {
 
 _MONTHS = ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"]
 _WEEKDAYS = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"]
-_DAYS_OF_MONTH = (31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31)
 
-_RANGE = re.compile(r"(?:\*|(\d{1,2})(?:-(\d{1,2}))?)(?:/([1-9]\d?))?", re.ASCII)
+# These five years have two 29ths of February.
+_START, _END = datetime(2027, 12, 31, 23, 59), datetime(2033, 1, 4)
 
 
 def schedule(text: str) -> str:
@@ -37,31 +40,23 @@ def schedule(text: str) -> str:
     minute, hour, day, month, weekday = fields
     month = _with_numbers(month, dict(zip(_MONTHS, range(1, 13), strict=True)))
     weekday = _without_seven(_with_numbers(weekday, dict(zip(_WEEKDAYS, range(7), strict=True))))
-    _numbers(minute, 0, 59)
-    _numbers(hour, 0, 23)
-    _numbers(weekday, 0, 6)
-    # With a day of the week as well, it would run on either.
-    days, months = _numbers(day, 1, 31), _numbers(month, 1, 12)
-    if weekday == "*" and min(days) > max(_DAYS_OF_MONTH[each - 1] for each in months):
-        raise Refusal("it would never run: no such month has this day")
+    # cronsim has one error for an invalid day and for a day that the months lack, so check the months apart.
+    _runs(f"{minute} {hour} {day} * {weekday}")
+    _runs(f"* * * {month} *")
+    if weekday == "*":
+        _runs(f"* * {day} {month} *", "it would never run: no such month has this day")
     return f"{minute} {hour} {day} {month} {weekday}"
 
 
 def longest_pause(numbers: str) -> int:
     """Return the most hours between two runs of a schedule that `schedule` has returned, without the minutes."""
     _, hour, day, month, weekday = numbers.split()
-    hours, months = sorted(_numbers(hour, 0, 23)), _numbers(month, 1, 12)
-    days, weekdays = _numbers(day, 1, 31), _numbers(weekday, 0, 6)
-    # If the schedule has days of the month and of the week, it runs on either.
-    match = any if "*" not in (day, weekday) else all
-    # Five years have two 29ths of February: 2028 and 2032.
-    dates = (date(2028, 1, 1) + timedelta(number) for number in range(5 * 366))
-    runs = [
-        each.toordinal() * 24 + start
-        for each in dates
-        if each.month in months and match((each.day in days, each.isoweekday() % 7 in weekdays))
-        for start in hours
-    ]
+    hours = sorted(_runs(f"0 {hour} * * *").hours)
+    try:
+        dates = _runs(f"0 0 {day} {month} {weekday}")
+    except Refusal:  # It never runs, such as "0 0 31 2 */1". The alerts still need a limit.
+        dates = _runs(f"0 0 * {month} *")
+    runs = [each.toordinal() * 24 + start for each in takewhile(lambda each: each < _END, dates) for start in hours]
     return max(later - earlier for earlier, later in pairwise(runs))
 
 
@@ -73,23 +68,26 @@ def _with_numbers(field: str, names: dict[str, int]) -> str:
 def _without_seven(weekdays: str) -> str:
     """Return a list of weekdays in which Sunday is 0: people also write 7, and end a week with it."""
     parts = [re.sub("^([1-6])-0(?=/|$)", r"\1-7", part) for part in weekdays.split(",")]
-    return ",".join(
-        ",".join(map(str, sorted({day % 7 for day in _numbers(part, 0, 7)}))) if re.search(r"(^|-)7", part) else part
-        for part in parts
-    )
+    for index, part in enumerate(parts):
+        if re.search("(^|-)0?7", part):
+            parts[index] = ",".join(str(day) for day in range(7) if {day, day + 7} & _runs(f"* * * * {part}").weekdays)
+    return ",".join(parts)
 
 
-def _numbers(field: str, least: int, most: int) -> set[int]:
-    """Return the numbers that a field stands for. Raises Refusal if it is invalid."""
-    found: set[int] = set()
-    for part in field.split(","):
-        match = _RANGE.fullmatch(part)
-        if not match:
-            raise Refusal()
-        start = int(match[1] or least)
-        # A single number with a step stands for a range without an end.
-        end = int(match[2] or (most if not match[1] or match[3] else start))
-        if not least <= start <= end <= most:
-            raise Refusal()
-        found.update(range(start, end + 1, int(match[3] or 1)))
-    return found
+def _runs(numbers: str, *reason: str) -> CronSim:
+    """Return the times at which Kubernetes runs a schedule. Raises Refusal if there are none, or it is invalid."""
+    # Kubernetes refuses cronsim's L, W and #, and very long numbers.
+    if re.search("[^0-9*,/ -]|[0-9]{3}", numbers):
+        raise Refusal()
+    minute, hour, day, month, weekday = numbers.split()
+    # A step such as 1/2 ends on Saturday, not on Sunday.
+    weekday = re.sub("(^|,)(0?[0-6])/", r"\1\2-6/", weekday)
+    try:
+        return CronSim(f"{minute} {hour} {_days(day, '1-31')} {month} {_days(weekday, '0-6')}", _START)
+    except CronSimError:
+        raise Refusal(*reason) from None
+
+
+def _days(field: str, whole: str) -> str:
+    """Return days or weekdays that begin with * only if they have * or */1. Otherwise a run needs just one of both."""
+    return ("*," if re.search(r"\*(/0?1)?(,|$)", field) else "") + field.replace("*/", f"{whole}/")
