@@ -1,4 +1,8 @@
-"""Read YAML as Kubernetes does, and change it in place, so that its comments and its layout stay."""
+"""Read YAML as Kubernetes does, and change it in place, so that its comments and its layout stay.
+
+ruamel.yaml cannot replace this module: it formats the whole document again, and drops the comment of a removed key.
+test_yaml_text.py has the cases.
+"""
 
 import re
 from collections.abc import Iterator, Sequence
@@ -31,11 +35,18 @@ class _Dumper(yaml.SafeDumper):
 
 
 def _string(dumper: Any, text: str) -> Any:
-    quoted = re.fullmatch(r"[yYnN]|true|false|[-+.\d][\d_.eEo+-]*", text)
+    quoted = re.fullmatch(r"[yYnN]|true|false|[-+.\d][\d_.eEo+-]*|[-+]?0[xXoObB]\w+", text)
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, "|" if "\n" in text else '"' if quoted else None)
 
 
+def _number(loader: Any, node: Any) -> Any:
+    """Return a number. For PyYAML, 22:22 is one in base 60; for Go, it is a string."""
+    return node.value if ":" in node.value else _YAML.SafeLoader.yaml_constructors[node.tag](loader, node)
+
+
 _Dumper.add_representer(str, _string)
+for _tag in ("int", "float"):
+    _Loader.add_constructor(f"tag:yaml.org,2002:{_tag}", _number)
 for _tag in ("timestamp", "value", "binary", "set", "omap", "pairs"):
     _Loader.add_constructor(f"tag:yaml.org,2002:{_tag}", _YAML.SafeLoader.construct_yaml_str)
 
