@@ -1,47 +1,63 @@
-"""What a pod's containers say about their ports and their readiness, as CEL expressions. Pure.
+"""The variables that describe the ports and the readiness probes of a pod's containers. Pure.
 
 A container cannot read its pod's spec, so the admission policy copies these fields into an annotation, as JSON in the
-form of Kubernetes' API. CEL has no function that writes JSON.
+form of Kubernetes' API. CEL has no function that writes JSON. Each list has one item for each described container.
 """
 
-import json
+from consul_cluster.catalog.cel import variable
+from consul_cluster.identity import ENVOY
 
-
-def running_containers(spec: str) -> str:
-    """Return the expression for the containers that run as long as a pod with this spec, sidecars included."""
-    sidecars = f"{spec}.?initContainers.orValue([]).filter(each, each.?restartPolicy.orValue('') == 'Always')"
-    return f"({spec}.containers + {sidecars})"
-
-
-def as_json(containers: str) -> str:
-    """Return the expression for the names, named ports and readiness probes of a list of containers, in JSON."""
-    probe = "each.readinessProbe"
-    http, tcp, grpc = (f"{probe}.{handler}" for handler in ("httpGet", "tcpSocket", "grpc"))
-    headers = _list(f"{http}.httpHeaders", "header", _object("header", *_texts("header", "name", "value")))
-    numbers = ("timeoutSeconds", "periodSeconds", "successThreshold", "failureThreshold")
-    readiness = _object(
-        probe,
-        ("httpGet", _object(http, *_texts(http, "path", "port", "scheme", "host"), ("httpHeaders", headers))),
-        ("tcpSocket", _object(tcp, *_texts(tcp, "port", "host"))),
-        ("grpc", _object(grpc, *_texts(grpc, "port", "service"))),
-        *((name, f"string({probe}.{name})") for name in numbers),
-    )
-    port = _object("port", *_texts("port", "name"), ("containerPort", "string(port.containerPort)"))
-    ports = _list("each.ports.filter(port, has(port.name))", "port", port)
-    return _list(
-        containers, "each", _object("each", *_texts("each", "name"), ("ports", ports), ("readinessProbe", readiness))
-    )
-
-
-def _texts(parent: str, *names: str) -> list[tuple[str, str]]:
-    return [(name, f"strings.quote(string({parent}.{name}))") for name in names]
-
-
-def _object(parent: str, *fields: tuple[str, str]) -> str:
-    """Return the expression for a JSON object with those of the fields that `parent` has."""
-    members = (f"(has({parent}.{name}) ? ['{json.dumps(name)}:' + {value}] : [])" for name, value in fields)
-    return f"'{{' + ({' + '.join(members)}).join(',') + '}}'"
-
-
-def _list(items: str, name: str, item: str) -> str:
-    return f"'[' + {items}.map({name}, {item}).join(',') + ']'"
+DESCRIPTION = (
+    variable("described", f"variables.containers.filter(each, each.name != '{ENVOY}')"),
+    variable("probes", "variables.described.map(each, each.?readinessProbe.orValue({}))"),
+    variable(
+        "handlers", "variables.probes.map(probe, probe.?httpGet.or(probe.?tcpSocket).or(probe.?grpc).orValue({}))"
+    ),
+    variable(
+        "portsJson",
+        """
+        variables.described.map(each, each.?ports.orValue([]).map(port, has(port.name),
+          '{"name":%s,"containerPort":%d}'.format([strings.quote(port.name), port.containerPort])
+        ).join(','))
+        """,
+    ),
+    variable(
+        "headersJson",
+        """
+        variables.handlers.map(handler, handler.?httpHeaders.orValue([]).map(header,
+          '{"name":%s,"value":%s}'.format([strings.quote(header.name), strings.quote(header.value)])
+        ).join(','))
+        """,
+    ),
+    variable(
+        "handlersJson",
+        """
+        variables.handlers.transformList(index, handler,
+          ['path', 'port', 'scheme', 'host', 'service']
+            .map(key, key in handler, '"%s":%s'.format([key, strings.quote(string(handler[key]))])).join(',')
+          + (has(handler.httpHeaders) ? ',"httpHeaders":[%s]'.format([variables.headersJson[index]]) : ''))
+        """,
+    ),
+    variable(
+        "probesJson",
+        """
+        variables.probes.transformList(index, probe, (
+          ['httpGet', 'tcpSocket', 'grpc']
+            .map(key, key in probe, '"%s":{%s}'.format([key, variables.handlersJson[index]]))
+          + ['timeoutSeconds', 'periodSeconds', 'successThreshold', 'failureThreshold']
+            .map(key, key in probe, '"%s":%d'.format([key, probe[key]]))
+        ).join(','))
+        """,
+    ),
+    variable(
+        "description",
+        """
+        '[' + variables.described.transformList(index, each, '{"name":%s%s%s}'.format([
+          strings.quote(each.name),
+          has(each.ports) ? ',"ports":[%s]'.format([variables.portsJson[index]]) : '',
+          has(each.readinessProbe) ? ',"readinessProbe":{%s}'.format([variables.probesJson[index]]) : ''
+        ])).join(',') + ']'
+        """,
+    ),
+)
+"""The last variable, `description`, is the value of the annotation."""

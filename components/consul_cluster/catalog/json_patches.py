@@ -1,10 +1,15 @@
-"""CEL expressions for the JSON patches of a pod. Pure."""
+"""The JSON patches of a pod, as variables of a policy. Pure.
 
-import json
-from collections.abc import Iterable
+Kubernetes has the type JSONPatch only in mutations. So in a variable, a patch is a map with one entry, from a path to
+the value that is added there. Such a variable holds a list of patches.
+"""
+
+from collections.abc import Sequence
 from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
+
+from consul_cluster.catalog.cel import Part, variable
 
 
 def manifest(value: Any) -> Any:
@@ -14,37 +19,44 @@ def manifest(value: Any) -> Any:
     return [manifest(item) for item in cast("list[Any]", value)] if isinstance(value, list) else value
 
 
-def create(parent: str, field: str, empty: str) -> str:
-    """Return the expression for the patches that create a list or a map of the pod, if it is missing."""
-    path = literal(f"/{parent.replace('.', '/')}/{field}")
-    return f"(has(object.{parent}.{field}) ? [] : [{add(path, empty)}])"
+def mutation(patches: str) -> dict[str, Any]:
+    """Return the mutation that applies a list of patches in their order."""
+    expression = f"{patches}.map(patch,\n  patch.map(path, JSONPatch{{op: 'add', path: path, value: patch[path]}})[0])"
+    return {"patchType": "JSONPatch", "jsonPatch": {"expression": expression}}
 
 
-def set_all(field: str, values: dict[str, str]) -> str:
-    """Return the expression for the patches that set labels or annotations."""
-    return list_of(add(path_of(field, key), literal(value)) for key, value in values.items())
+def in_order(name: str, names: Sequence[str]) -> Part:
+    """Return the variable with the patches of other variables."""
+    return variable(name, "\n+ ".join(f"variables.{each}" for each in names))
+
+
+def extend(name: str, field: str, values: str, *, at_start: bool = False) -> Part:
+    """Return the variable with the patches that add the variable `values` to an optional list of the pod."""
+    path = "/" + field.replace("[", ".").replace("]", "").replace(".", "/")
+    appended = f"map(each, {{'{path}/-': each}})"
+    inserted = f"transformList(index, each, {{'{path}/' + string(index): each}})"
+    return variable(
+        name,
+        f"""
+        size(variables.{values}) == 0 || has(object.{field})
+          ? variables.{values}.{inserted if at_start else appended}
+          : [{{'{path}': dyn(variables.{values})}}]
+        """,
+    )
+
+
+def fitted(name: str, containers: str) -> Part:
+    """Return the variable with the containers of another variable, in the form that fits the pod."""
+    return variable(
+        name,
+        f"""
+        // If a pod has resources as a whole, Kubernetes refuses containers that ask for more.
+        variables.{containers}.map(each,
+          each.transformMap(key, value, key != 'resources' || !has(object.spec.resources), value))
+        """,
+    )
 
 
 def path_of(field: str, key: str) -> str:
-    """Return the expression for the path of a label or an annotation."""
-    return literal(f"/metadata/{field}/{key.replace('/', '~1')}")
-
-
-def list_of(items: Iterable[str]) -> str:
-    """Return the expression for a list of expressions."""
-    return f"[{', '.join(items)}]"
-
-
-def add(path: str, value: str) -> str:
-    """Return the expression for a patch that sets a value, or inserts it into a list."""
-    return f"JSONPatch{{op: 'add', path: {path}, value: {value}}}"
-
-
-def literal(value: Any) -> str:
-    """Return a JSON value as an expression. Without `dyn`, all values of a map would need the same type."""
-    if isinstance(value, dict):
-        pairs = (f"{literal(key)}: dyn({literal(item)})" for key, item in cast("dict[str, Any]", value).items())
-        return f"{{{', '.join(pairs)}}}"
-    if isinstance(value, list):
-        return list_of(map(literal, cast("list[Any]", value)))
-    return json.dumps(value)
+    """Return the path of a label or an annotation."""
+    return f"/metadata/{field}/{key.replace('/', '~1')}"

@@ -1,28 +1,38 @@
-"""What the annotations of a pod in the mesh add to it, besides the sidecars, as CEL expressions for patches. Pure.
+"""The variables with what a pod in the mesh gets, besides the sidecars. Pure.
 
-They must work with any value, because they run before the checks.
+They use the variables of annotation_rules.py, and must work with any value, because they run before the checks.
 """
 
+from collections.abc import Iterator
 from typing import Any
 
-from consul_cluster.catalog.annotation_rules import (
-    CHECK,
-    OPEN_PORTS,
-    OWN_ANNOTATIONS,
-    PORT_NUMBER,
-    is_transparent,
-    named_upstreams,
-    port_number,
-)
-from consul_cluster.catalog.cel import items_of, matches
-from consul_cluster.catalog.containers import running_containers
-from consul_cluster.catalog.json_patches import add, create, list_of, literal, manifest, path_of
-from consul_cluster.catalog.option_rules import envoy_amounts
+from consul_cluster.catalog.annotation_rules import PORT_NUMBER
+from consul_cluster.catalog.cel import Part, constant, matches, variable
+from consul_cluster.catalog.json_patches import extend, fitted, manifest, path_of
 from consul_cluster.catalog.redirect import SIDECAR_GROUP, with_redirect
 from consul_cluster.catalog.sidecar import Sidecar
-from consul_cluster.identity import CLOSED, OPEN, OPEN_PORT_NAMES, PORTS_LABEL
+from consul_cluster.identity import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 from consul_cluster.settings.mesh_settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
+
+MESH_UPDATES = ("createLabels", "labelPorts")
+"""The variables with patches for each pod in the mesh, also for one that has its sidecars already."""
+
+MESH_ADDITIONS = (
+    "labelMesh",
+    "annotateMetrics",
+    "addHostAliases",
+    "addSysctls",
+    "delayReadiness",
+    "addOpenPorts",
+    "resetEnvoyResources",
+    "setEnvoyResources",
+    "setThreads",
+    "limitRequests",
+    "setSidecarGroup",
+    "addRedirect",
+)
+"""The variables with patches that follow the sidecars. The redirect comes last, because it shifts their indexes."""
 
 _ENVOY = "/spec/initContainers/1"
 
@@ -30,98 +40,151 @@ _ENVOY = "/spec/initContainers/1"
 _READY_AFTER_PROBES = 4
 
 
-def mesh_patches(sidecar: Sidecar, cluster_domain: str) -> list[str]:
-    """Return the patches. The redirect comes last, because it shifts the sidecars' indexes."""
-    _, envoy = manifest(sidecar.init_containers)
-    return [
-        *_usual_names(cluster_domain),
-        _ready_after_healthy(),
-        _open_ports(),
-        *_envoy_resources(envoy),
-        _redirect(sidecar),
-    ]
-
-
-def _usual_names(cluster_domain: str) -> list[str]:
-    """Return the expressions for the patches that lead the names of upstreams to Envoy, also at ports below 1024.
-
-    Each upstream has a loopback address of its own, by its first position, as in scripts/annotations.jq.
-    """
-    named = named_upstreams(OWN_ANNOTATIONS, cluster_domain)
-    namespace = "(size(item) > 2 ? item[1] : request.namespace)"
-    qualified = f"['', '.svc', '.svc.{cluster_domain}'].map(rest, item[0] + '.' + {namespace} + rest)"
-    names = f"({namespace} == request.namespace ? [item[0]] : []) + {qualified}"
-    alias = add(
-        "'/spec/hostAliases/-'",
-        f"{{'ip': dyn('127.0.1.' + string(index + 1)), 'hostnames': dyn({names})}}",
+def mesh_patches(sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str) -> Iterator[Part]:
+    """Yield the variables of MESH_UPDATES and MESH_ADDITIONS, each after those that it uses."""
+    yield from _metadata(annotations)
+    yield from _usual_names(cluster_domain)
+    # In a rollout, a sidecar of an earlier version closes its instance as soon as its pod stops.
+    yield variable(
+        "delayReadiness",
+        f"""
+        // A rollout stops an old pod when the new one is ready, so callers must know the new one by then.
+        variables.check.trim() == '' ? [] : [{{'{_ENVOY}/readinessProbe/successThreshold': {_READY_AFTER_PROBES}}}]
+        """,
     )
-    firsts = f"{named}.transformList(index, item, services.indexOf(item[0]) == index, {alias})"
-    aliases = f"[{named}.map(item, item[0])].map(services, {firsts})[0]"
-    low = f"{named}.exists(item, int(item[size(item) - 1]) < 1024)"
-    name = FIRST_UNPRIVILEGED_PORT["name"]
-    own = f"object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == '{name}')"
-    sysctl = add("'/spec/securityContext/sysctls/-'", literal(FIRST_UNPRIVILEGED_PORT))
-    return [
-        f"{named} == [] ? [] : {create('spec', 'hostAliases', '[]')} + {aliases}",
-        f"{own} || !{low} ? [] : {create('spec.securityContext', 'sysctls', '[]')} + [{sysctl}]",
-    ]
+    yield from _open_ports()
+    yield from _envoy_resources(manifest(sidecar.init_containers)[1])
+    yield from _redirect(sidecar)
 
 
-def _ready_after_healthy() -> str:
-    """Return the expression for the patch that delays the readiness of a pod with a check until callers know the pod.
-
-    A rollout stops an old pod when the new one is ready. A sidecar of an earlier version then closes its instance.
-    """
-    threshold = add(f"'{_ENVOY}/readinessProbe/successThreshold'", str(_READY_AFTER_PROBES))
-    return f"{OWN_ANNOTATIONS}[?'{CHECK}'].orValue('').trim() == '' ? [] : [{threshold}]"
-
-
-def _open_ports() -> str:
-    """Return the expression for the patches that give open ports the names that the NetworkPolicy allows.
-
-    Not every network plug-in finds the ports of a sidecar, so the first container gets them.
-    """
-    number = port_number("item", running_containers("object.spec"))
-    numbers = (
-        f"{items_of(OWN_ANNOTATIONS, OPEN_PORTS)}.map(item, {number}).filter(item, {matches('item', PORT_NUMBER)})"
+def _metadata(annotations: dict[str, str]) -> Iterator[Part]:
+    """Yield the patches that set the mesh's label, and the `annotations` unless the pod has one of them."""
+    yield variable("createLabels", "has(object.metadata.labels) ? [] : [{'/metadata/labels': {}}]")
+    yield constant("labelMesh", [{path_of("labels", key): value} for key, value in MESH_LABELS.items()])
+    yield constant("metricsAnnotations", annotations)
+    yield variable(
+        "annotateMetrics",
+        """
+        variables.metricsAnnotations.exists(key, key in variables.annotations) ? []
+        : variables.metricsAnnotations.transformList(key, value,
+          {'/metadata/annotations/' + key.replace('/', '~1'): value})
+        """,
     )
-    port = f"{{'name': dyn({OPEN_PORT_NAMES}[index]), 'containerPort': dyn(int(item)), 'protocol': dyn('TCP')}}"
-    empty, appended = add("'/spec/containers/0/ports'", "[]"), add("'/spec/containers/0/ports/-'", port)
-    ports = f"{numbers}.transformList(index, item, index < {len(OPEN_PORT_NAMES)}, {appended})"
-    return f"{numbers} == [] ? [] : (has(object.spec.containers[0].ports) ? [] : [{empty}]) + {ports}"
 
 
-def ports_label() -> str:
-    """Return the expression for the patch that labels a pod by whether it has, or asks for, open ports."""
-    declared = f"each.?ports.orValue([]).exists(port, port.?name.orValue('') in {OPEN_PORT_NAMES})"
-    asks = f"size({items_of(OWN_ANNOTATIONS, OPEN_PORTS)}) > 0"
-    has_some = f"{asks} || {running_containers('object.spec')}.exists(each, {declared})"
-    return f"[{add(path_of('labels', PORTS_LABEL), f'{has_some} ? {literal(OPEN)} : {literal(CLOSED)}')}]"
+def _usual_names(cluster_domain: str) -> Iterator[Part]:
+    """Yield the patches that lead the names of upstreams to Envoy, also at ports below 1024."""
+    yield variable(
+        "hostSuffixes",
+        f"""
+        variables.namedUpstreams.map(item, size(item) > 2 ? item[1] : request.namespace).map(home,
+          (home == request.namespace ? [''] : [])
+          + ['', '.svc', '.svc.{cluster_domain}'].map(rest, '.' + home + rest))
+        """,
+    )
+    yield variable(
+        "hostAliases",
+        """
+        // Each upstream has a loopback address of its own, by its first position, as in annotations.jq.
+        variables.upstreamNames.transformList(index, name, variables.upstreamNames.indexOf(name) == index, {
+          'ip': dyn('127.0.1.' + string(index + 1)),
+          'hostnames': dyn(variables.hostSuffixes[index].map(suffix, name + suffix))
+        })
+        """,
+    )
+    yield extend("addHostAliases", "spec.hostAliases", "hostAliases")
+    yield constant("lowPortsSysctl", FIRST_UNPRIVILEGED_PORT)
+    yield variable(
+        "sysctls",
+        """
+        variables.namedUpstreams.exists(item, int(item[size(item) - 1]) < 1024)
+        && !object.spec.?securityContext.sysctls.orValue([]).exists(each, each.name == variables.lowPortsSysctl.name)
+          ? [variables.lowPortsSysctl] : []
+        """,
+    )
+    yield extend("addSysctls", "spec.securityContext.sysctls", "sysctls")
 
 
-def _envoy_resources(envoy: Any) -> list[str]:
-    """Return the expressions for the patches that set Envoy's resources, and what mesh/envoy.py derives from them."""
-    amounts, amount = envoy_amounts(OWN_ANNOTATIONS), "quantity(item[1]).asApproximateFloat()"
-    empty: dict[str, Any] = {"requests": {}, "limits": {}}
-    defaults = f"has(object.spec.resources) ? {literal(empty)} : {literal(empty | envoy['resources'])}"
-    each = add(f"'{_ENVOY}/resources/' + item[0].replace('.', '/')", "item[1]")
-    option = f"{_ENVOY}/command/{envoy['command'].index('--concurrency') + 1}"
-    cores = f"{amount} == 0.0 ? 2 : int({amount} + 0.9999)"
-    threads = f"JSONPatch{{op: 'replace', path: '{option}', value: string({cores})}}"
-    requests = f"string([{LEAST_REQUESTS}, int({amount} / {2.0**20}) * {REQUESTS_PER_MIB}].max())"
-    layer = f"'layered_runtime: {{layers: [{{name: pod, static_layer: {{{REQUESTS_KEY}: ' + {requests} + '}}}}]}}'"
-    limit = add(f"'{_ENVOY}/args'", f"['--config-yaml', {layer}]")
-    return [
-        f"{amounts} == [] ? [] : [{add(literal(f'{_ENVOY}/resources'), defaults)}] + {amounts}.map(item, {each})",
-        f"{amounts}.map(item, item[0] == 'limits.cpu', {threads})",
-        f"{amounts}.map(item, item[0] == 'limits.memory', {limit})",
-    ]
+def _open_ports() -> Iterator[Part]:
+    """Yield the patches that name open ports as the NetworkPolicy allows, and label a pod by whether it has some."""
+    yield constant("openPortNames", OPEN_PORT_NAMES)
+    yield variable(
+        "namedOpenPorts",
+        f"""
+        variables.openPortNumbers
+          .filter(port, {matches("port", PORT_NUMBER)})
+          .transformList(index, port, index < size(variables.openPortNames),
+            {{'name': dyn(variables.openPortNames[index]), 'containerPort': dyn(int(port)), 'protocol': dyn('TCP')}})
+        """,
+    )
+    # Not every network plug-in finds the ports of a sidecar, so the first container gets them.
+    yield extend("addOpenPorts", "spec.containers[0].ports", "namedOpenPorts")
+    yield variable(
+        "hasOpenPorts",
+        "size(variables.openPortItems) > 0 || variables.portNames.exists(name, name in variables.openPortNames)",
+    )
+    label = path_of("labels", PORTS_LABEL)
+    yield variable("labelPorts", f"[{{'{label}': variables.hasOpenPorts ? '{OPEN}' : '{CLOSED}'}}]")
 
 
-def _redirect(sidecar: Sidecar) -> str:
-    """Return the expression for the patches that do what `with_redirect` does."""
-    redirect, *others = manifest(with_redirect(sidecar).init_containers)
-    paths = (f"'/spec/initContainers/{index}/securityContext/runAsGroup'" for index in range(len(others)))
-    patches = [*(add(path, str(SIDECAR_GROUP)) for path in paths), add("'/spec/initContainers/0'", literal(redirect))]
-    removal = "has(object.spec.resources) ? [JSONPatch{op: 'remove', path: '/spec/initContainers/0/resources'}] : []"
-    return f"{is_transparent(OWN_ANNOTATIONS)} ? {list_of(patches)} + ({removal}) : []"
+def _envoy_resources(envoy: Any) -> Iterator[Part]:
+    """Yield the patches that set Envoy's resources, and what mesh/envoy.py derives from them."""
+    yield constant("noResources", {"requests": {}, "limits": {}})
+    yield constant("defaultResources", {"requests": {}, "limits": {}} | envoy["resources"])
+    yield variable(
+        "resetEnvoyResources",
+        f"""
+        size(variables.envoyAmounts) == 0 ? [] : [{{'{_ENVOY}/resources':
+          has(object.spec.resources) ? variables.noResources : variables.defaultResources}}]
+        """,
+    )
+    yield variable(
+        "setEnvoyResources",
+        f"variables.envoyAmounts.map(item, {{'{_ENVOY}/resources/' + item[0].replace('.', '/'): item[1]}})",
+    )
+    yield variable(
+        "threads",
+        """
+        variables.envoyAmounts.map(item, item[0] == 'limits.cpu', quantity(item[1]).asApproximateFloat())
+          .map(cores, cores == 0.0 ? 2 : int(cores + 0.9999))
+        """,
+    )
+    yield constant("envoyCommand", envoy["command"])
+    yield variable(
+        "setThreads",
+        f"""
+        variables.threads.map(count, {{'{_ENVOY}/command': variables.envoyCommand.transformList(index, word,
+          index == variables.envoyCommand.indexOf('--concurrency') + 1 ? string(count) : word)}})
+        """,
+    )
+    yield variable(
+        "mostRequests",
+        f"""
+        variables.envoyAmounts.map(item, item[0] == 'limits.memory', quantity(item[1]).asApproximateFloat())
+          .map(memory, [{LEAST_REQUESTS}, int(memory / {2.0**20}) * {REQUESTS_PER_MIB}].max())
+        """,
+    )
+    yield constant("runtimeLayer", "layered_runtime: {layers: [{name: pod, static_layer: {" + REQUESTS_KEY + ": %d}}]}")
+    yield variable(
+        "limitRequests",
+        f"""
+        variables.mostRequests.map(most,
+          {{'{_ENVOY}/args': ['--config-yaml', variables.runtimeLayer.format([most])]}})
+        """,
+    )
+
+
+def _redirect(sidecar: Sidecar) -> Iterator[Part]:
+    """Yield the patches that do what `with_redirect` does."""
+    yield variable(
+        "setSidecarGroup",
+        f"""
+        variables.sidecars.transformList(index, each, variables.transparent,
+          {{'/spec/initContainers/' + string(index) + '/securityContext/runAsGroup': {SIDECAR_GROUP}}})
+        """,
+    )
+    yield constant("redirect", manifest(with_redirect(sidecar).init_containers[:1]))
+    yield fitted("fittedRedirect", "redirect")
+    yield variable(
+        "addRedirect", "variables.transparent ? [{'/spec/initContainers/0': variables.fittedRedirect[0]}] : []"
+    )

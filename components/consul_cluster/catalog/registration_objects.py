@@ -9,6 +9,7 @@ from pulumi_kubernetes.core.v1 import ConfigMap
 
 from consul_cluster.catalog.admission import mesh_spec, registering_spec, service_spec, validating_spec, workload_patch
 from consul_cluster.catalog.annotation_rules import errors, warnings
+from consul_cluster.catalog.mesh_rules import mesh_errors, mesh_warnings
 from consul_cluster.catalog.option_rules import option_errors, option_warnings
 from consul_cluster.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
@@ -58,10 +59,11 @@ def create_registration(
         return
     namespaces, domain = settings.client_namespaces, settings.cluster_domain
     owners = name_owners(settings.service_logins, settings.external_services)
-    rules = [*errors(naming, in_mesh, owners), *option_errors(settings.envoy_resources)]
+    rules = [*errors(naming, owners), *mesh_errors(naming, in_mesh), *option_errors(settings.envoy_resources)]
     refusals = validating_spec(namespaces, rules, domain)
     denying = _create_policy(cluster, "errors", refusals, "Deny", opts)
-    doubts = validating_spec(namespaces, [*warnings(), *option_warnings(openshift=settings.openshift)], domain)
+    hints = [*warnings(), *mesh_warnings(), *option_warnings(openshift=settings.openshift)]
+    doubts = validating_spec(namespaces, hints, domain)
     _create_policy(cluster, "warnings", doubts, "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)

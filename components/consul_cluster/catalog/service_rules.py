@@ -7,13 +7,16 @@ from collections.abc import Iterator
 
 from consul_cluster.catalog.cel import (
     PREFIX,
-    Validation,
+    Part,
+    annotation,
     annotation_rule,
+    constant,
     list_errors,
     matches,
     rule,
     text_errors,
     unknown_annotations,
+    variable,
 )
 from consul_cluster.consul.name_owners import Owners, external_names
 from consul_cluster.identity import AGENT
@@ -28,32 +31,29 @@ _MOST_CHARACTERS = 4000
 _MOST_PAIRS = 60
 
 _OWN = "object.metadata.?annotations.orValue({})"
-_USED = [
-    *(f"{_OWN}[?'{PREFIX}{name}'].orValue('')" for name in _ANNOTATIONS),
-    f"size({_OWN}.filter(key, key.startsWith('{PREFIX}')))",
-    "object.spec.type",
-    "object.spec.?ports.orValue([])",
-]
 
-CHANGES_INSTANCES = " || ".join(
-    ["oldObject == null", *(f"{each} != {each.replace('object', 'oldObject')}" for each in _USED)]
-)
+CHANGES_INSTANCES = f"""
+    oldObject == null || object.spec.type != oldObject.spec.type
+    || object.spec.?ports.orValue([]) != oldObject.spec.?ports.orValue([])
+    || {[*_ANNOTATIONS]}.map(name, '{PREFIX}' + name).exists(key,
+      object.metadata.?annotations[?key].orValue('') != oldObject.metadata.?annotations[?key].orValue(''))
+    || size({_OWN}.filter(key, key.startsWith('{PREFIX}')))
+      != size({_OWN.replace("object", "oldObject")}.filter(key, key.startsWith('{PREFIX}')))
+    """
 """Whether a request creates a Service or changes what the rules read. Nothing else may be refused."""
 
 
-def service_variables(*, suffix: bool) -> dict[str, str]:
-    """Return the expressions that the rules use by name. Each may use those before it."""
+def service_variables(*, suffix: bool) -> Iterator[Part]:
+    """Yield the variables that read the annotations."""
     own = "object.metadata.name" + (" + '-' + request.namespace" if suffix else "")
-    return {
-        "annotations": _OWN,
-        **{name: f"string(variables.annotations[?'{PREFIX}{name}'].orValue(''))" for name in _ANNOTATIONS},
-        "given": "variables.service.trim().lowerAscii()",
-        "registers": f"'{SERVICE}' in variables.annotations && variables.given != 'false'",
-        "name": f"variables.given == 'true' ? {own} : variables.given",
-    }
+    yield variable("annotations", _OWN)
+    yield from (annotation(name, PREFIX + name) for name in _ANNOTATIONS)
+    yield variable("given", "variables.service.trim().lowerAscii()")
+    yield variable("registers", f"'{SERVICE}' in variables.annotations && variables.given != 'false'")
+    yield variable("name", f"variables.given == 'true' ? {own} : variables.given")
 
 
-def service_errors(naming: Naming, owners: Owners) -> Iterator[Validation]:
+def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
     """Yield the validations without which a Service could not be registered."""
     yield from text_errors(_ANNOTATIONS, _MOST_CHARACTERS)
     yield annotation_rule(
@@ -70,15 +70,19 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Validation]:
     yield annotation_rule(
         "service", f"!{matches('variables.given', 'yes|no|on|off|0|1')}", "true or false, unless the value is a name"
     )
+    yield constant("externalServices", external_names(owners))
     yield annotation_rule(
         "service",
-        f"!(variables.name in {external_names(owners)})",
+        "!(variables.name in variables.externalServices)",
         "another name than ' + variables.name + ', which the setting externalServices reserves",
     )
-    logins = [f"{namespace}/{name}" for name, namespaces in owners.items() for namespace in namespaces]
+    yield constant("reservedNames", [*owners])
+    yield constant("logins", [f"{namespace}/{name}" for name, namespaces in owners.items() for namespace in namespaces])
     yield rule(
-        f"!variables.registers || request.namespace + '/' + variables.name in {logins} "
-        f"|| !(variables.name in {[*owners]})",
+        """
+        !variables.registers || !(variables.name in variables.reservedNames)
+        || request.namespace + '/' + variables.name in variables.logins
+        """,
         f"'annotation {SERVICE} = ' + strings.quote(variables.service) + ' cannot be used: the setting serviceLogins "
         "reserves the name ' + variables.name + ' for another namespace. Write another name in the annotation'",
     )
@@ -102,9 +106,9 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Validation]:
     yield from list_errors(_MOST_PAIRS)
 
 
-def service_warnings() -> Iterator[Validation]:
+def service_warnings() -> Iterator[Part]:
     """Yield the validations that find likely mistakes."""
-    yield unknown_annotations([f"{PREFIX}{name}" for name in _ANNOTATIONS])
+    yield from unknown_annotations([f"{PREFIX}{name}" for name in _ANNOTATIONS])
     ours = f"variables.annotations.exists(key, key.startsWith('{PREFIX}'))"
     meant = f"{ours} || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
     of_the_chart = "variables.annotations[?'consul.hashicorp.com/service-sync'].orValue('false') != 'false'"
