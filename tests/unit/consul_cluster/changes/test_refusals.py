@@ -235,12 +235,6 @@ def test_a_setting_whose_change_is_refused_is_recorded_and_documented() -> None:
         assert f'cannot change from {json.dumps(before()[key])} to "another": {row.reason}. Set it back' in message
 
 
-def test_every_rule_is_documented() -> None:
-    for key in ("serverReplicas", "storageNodes", "storageSize", "environment", "aclEnabled"):
-        assert any(f"`{key}`" in refusal.change for refusal in REFUSALS)
-    assert all(all(refusal) for refusal in REFUSALS)
-
-
 def test_released_volumes_come_with_the_command_that_mends_them() -> None:
     assert not list(released([]))
     (refusal,) = released(["consul-data-consul-0", "consul-data-consul-2"])

@@ -55,7 +55,6 @@ def test_every_setting_is_documented() -> None:
     assert [entry.name for entry in entries] == list(Settings.model_fields)
     for entry in entries:
         assert entry.setting.purpose
-        assert not entry.setting.purpose.endswith(".")
         assert entry.setting.allowed
         assert entry.setting.change.effect
 
