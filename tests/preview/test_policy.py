@@ -126,9 +126,9 @@ def test_a_program_without_a_cluster_has_no_violation(tmp_path: Path) -> None:
     assert violations(printed) == []
 
 
-@pytest.mark.parametrize("name", ["dev", "prod"])
-def test_the_stacks_of_this_repository_have_no_violation(stack: Stack, name: str) -> None:
-    stack.configure(settings_of(name))
+def test_the_stack_dev_has_no_violation(stack: Stack) -> None:
+    """test_policy_preview.py has the stack prod."""
+    stack.configure(settings_of("dev"))
     printed = stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout
     assert "✅ consul-cluster@" in printed
     assert violations(printed) == []

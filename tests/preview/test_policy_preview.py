@@ -144,19 +144,31 @@ def test_an_unknown_stack_fails_with_one_error(stack: Stack) -> None:
     )
 
 
-def test_make_preview(stack: Stack, tmp_path: Path) -> None:
+def make(*arguments: str) -> str:
+    """Run make in a shell without a backend, a passphrase or a cluster, and return what it prints."""
     if not (PROJECT_DIR / ".venv" / "installed").exists():
         pytest.skip("the packages were not installed by make")
-    comment = tmp_path / "comment.md"
     result = subprocess.run(
-        ["make", "--silent", "preview", "STACK=prod", f"COMMENT={comment}"],
+        ["make", *arguments],
         cwd=PROJECT_DIR,
-        env={**clean_environment(), "PULUMI_BACKEND_URL": stack.environment["PULUMI_BACKEND_URL"]},
+        env=clean_environment(),
         capture_output=True,
         text=True,
         check=False,
         timeout=PREVIEW_TIMEOUT_SECONDS,
     )
     assert result.returncode == 0, result.stdout + result.stderr
-    assert "Preview of stack prod: passed" in result.stdout
-    assert comment.exists()
+    return result.stdout
+
+
+def test_make_preview_passes_the_committed_stack_prod() -> None:
+    before = settings_files()
+    printed = make("preview", "STACK=prod")
+    assert "Preview of stack prod: passed" in printed
+    assert re.search(r"\n\d+ to create; policy pack consul-cluster ", printed)
+    assert settings_files() == before
+
+
+def test_make_preview_writes_a_comment(tmp_path: Path) -> None:
+    make("preview", "STACK=prod", f"COMMENT={tmp_path / 'comment.md'}")
+    assert "Preview of stack `prod`: passed" in (tmp_path / "comment.md").read_text()

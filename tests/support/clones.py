@@ -1,14 +1,16 @@
 """A new clone of this repository, used as its README says."""
 
 import json
+import shutil
 import subprocess
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 from tests.support.consul import Consul
 from tests.support.environment import clean_environment
 from tests.support.releases import copy_working_tree
-from tests.support.stack import PROJECT_DIR
+from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
 
@@ -40,10 +42,22 @@ class Clone:
             *new.split(),
         ]
 
-    def consul(self) -> Consul:
+    def outputs(self) -> dict[str, Any]:
         command = ["pulumi", "stack", "output", "--json", "--show-secrets", "--stack", "dev"]
-        outputs = json.loads(subprocess.check_output(command, cwd=self.folder, env=self.environment))
+        return json.loads(subprocess.check_output(command, cwd=self.folder, env=self.environment))
+
+    def consul(self) -> Consul:
+        outputs = self.outputs()
         return Consul(Path(self.environment["KUBECONFIG"]), outputs["namespace"], outputs["managementToken"])
+
+    def as_stack(self, folder: Path, project: Path) -> Stack:
+        """Return the stack dev with a copy of its settings in `folder`, and with the program of `project`."""
+        backend = Path(self.environment["PULUMI_BACKEND_URL"].removeprefix("file://"))
+        stack = Stack(folder, "dev", Path(self.environment["KUBECONFIG"]), project, backend, exists=True)
+        stack.environment["PULUMI_CONFIG_PASSPHRASE"] = self.environment["PULUMI_CONFIG_PASSPHRASE"]
+        shutil.copy(self.folder / "Pulumi.dev.yaml", stack.settings_file)
+        stack.read_settings()
+        return stack
 
 
 def cloned(parent: Path, kubeconfig: Path, *, installed: bool = True) -> Clone:

@@ -28,6 +28,9 @@ WITHOUT_CLUSTER = [
 # A frame as Python prints it, or the engine.
 STACK_FRAME = re.compile(r'\.py(", line |:)\d+')
 
+# The files of a new stack, by project and name. `pulumi stack init` takes 2 s to derive a key from the passphrase.
+_NEW_STACKS: dict[tuple[str, str], dict[Path, bytes]] = {}
+
 
 @dataclass
 class Stack:
@@ -38,13 +41,14 @@ class Stack:
     kubeconfig: Path = Path("/nonexistent/kubeconfig")
     project: Path = PROJECT_DIR
     backend: Path | None = None
+    exists: bool = False
     # These can contain secrets, and pytest prints the arguments of a failed test.
     settings: dict[str, Any] = field(default_factory=dict[str, Any], repr=False)
     environment: dict[str, str] = field(default_factory=dict[str, str], repr=False)
     _outputs: tuple[bytes, dict[str, Any]] = field(default=(b"", {}), repr=False)
 
     def __post_init__(self) -> None:
-        """Create the stack, without settings."""
+        """Create the stack, without settings, unless it `exists` in the backend."""
         self.folder.mkdir(parents=True, exist_ok=True)
         self.backend = self.backend or self.folder / "backend"
         self.backend.mkdir(exist_ok=True)
@@ -61,7 +65,23 @@ class Stack:
             self.environment["PATH"] = f"{toolchain.binary('kubectl').parent}{os.pathsep}{self.environment['PATH']}"
         # `stack init` writes the settings file beside Pulumi.yaml, so use a copy outside the project.
         shutil.copy(self.project / "Pulumi.yaml", self.folder)
+        if not self.exists:
+            self._init()
+
+    def _init(self) -> None:
+        """Run `pulumi stack init`. In a new folder with its own backend, reuse the files of an earlier run."""
+        key = (self.project_name, self.name)
+        is_new = self.backend == self.folder / "backend" and not self.settings_file.exists()
+        is_new = is_new and not any((self.folder / "backend").iterdir())
+        if is_new and key in _NEW_STACKS:
+            for path, content in _NEW_STACKS[key].items():
+                (self.folder / path).parent.mkdir(parents=True, exist_ok=True)
+                (self.folder / path).write_bytes(content)
+            return
         self._run("stack", "init", self.name, cwd=self.folder)
+        if is_new:
+            files = filter(Path.is_file, (self.settings_file, *(self.folder / "backend").rglob("*")))
+            _NEW_STACKS[key] = {file.relative_to(self.folder): file.read_bytes() for file in files}
 
     @property
     def settings_file(self) -> Path:

@@ -6,7 +6,6 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.secrets import shows
-from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
 from tests.support.ways import PROGRAM, WAYS, automated, failed_update, nothing_lost, project_with
 
@@ -49,7 +48,7 @@ def test_an_update_of_another_resource_changes_no_output(stack, consul, changed)
 
 
 def test_the_automation_api_takes_over_nothing(stack, consul, tmp_path):
-    other = Stack(tmp_path / "stack", kubeconfig=stack.kubeconfig, project=project_with(tmp_path / "project"))
+    other = Stack(tmp_path / "stack", stack.name, stack.kubeconfig, project_with(tmp_path / "project"))
     theirs = Consul(stack.kubeconfig, "theirs")
     theirs.kubectl("create", "namespace", "theirs")
     secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "consul"}, "stringData": {"a": "swordfish"}}
@@ -61,7 +60,7 @@ def test_the_automation_api_takes_over_nothing(stack, consul, tmp_path):
         # The stack has the same name as the cluster's, as after the loss of its state.
         ({}, "already has a cluster consul"),
     ):
-        other.configure(E2E_DEVELOPMENT | settings)
+        other.configure(stack.settings | settings)
         assert reason in " ".join(automated(other, "up").stdout.split())
         assert not shows(other.state.read_text(), "swordfish")
         assert automated(other, "destroy").returncode == 0
