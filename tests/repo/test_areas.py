@@ -9,7 +9,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.support.areas import AREAS, chosen, entries_of
+from tests.support.areas import AREAS, chosen, entries_of, stages
 from tests.support.calibration import REFERENCE_SECONDS, gap_limit
 from tests.support.stack import PROJECT_DIR
 from tools.toolchain.cli import _wanted
@@ -46,6 +46,21 @@ def test_the_toolchain_has_every_part():
 )
 def test_areas_are_named_in_any_case_with_commas_or_spaces(names, separator, case):
     assert chosen(case(separator.join(names))) == names
+
+
+def test_only_areas_that_share_run_beside_a_cluster():
+    assert stages(["unit", "previews", "ways", "quick", "journey"]) == [
+        (None, ["previews"]),
+        ("ways", ["unit", "quick"]),
+        (None, ["journey"]),
+    ]
+
+
+@given(st.lists(st.sampled_from([*AREAS]), unique=True))
+@settings(derandomize=True, database=None, deadline=None)
+def test_each_area_runs_once(names):
+    ran = [name for background, others in stages(names) for name in (background, *others) if name]
+    assert sorted(ran) == sorted(names)
 
 
 @pytest.mark.parametrize("value", ["", "mseh", "mesh,mseh"])
