@@ -3,9 +3,8 @@
 import base64
 import json
 import subprocess
-import threading
 import time
-from collections.abc import Callable, Collection, Generator
+from collections.abc import Callable, Collection, Generator, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -20,6 +19,9 @@ T = TypeVar("T")
 # Rarely, `kubectl exec` loses its input without an error: https://github.com/kubernetes/kubernetes/issues/112834
 _LOST = "the input is lost"
 _WITH_INPUT = ("sh", "-c", f'read -r _ || exec echo {_LOST}; exec "$@"', "sh")
+
+# Longer than any test. Without a time, the API server ends a watch after 30 to 60 minutes.
+_WATCH_SECONDS = 24 * 3600
 
 
 class Member(NamedTuple):
@@ -120,21 +122,31 @@ class Consul:
 
     @contextmanager
     def watched(self, component: str, declared: int) -> Generator[list[int]]:
-        """Yield a list to which the number of a component's agents that are not ready is added every 0.2 s."""
-        missing: list[int] = []
-        done = threading.Event()
+        """Yield a list that gets the number of a component's agents that are not ready, after each change of a pod."""
+        selector = f"app.kubernetes.io/name=consul,app.kubernetes.io/component={component}"
+        path = f"/api/v1/namespaces/{self.namespace}/pods?labelSelector={selector}"
+        listed = json.loads(self.kubectl("get", "--raw", path))
+        pods = {pod["metadata"]["name"]: ready(pod) for pod in listed["items"]}
+        missing = [declared - sum(pods.values())]
 
-        def watch() -> None:
-            while not done.is_set():
-                missing.append(declared - sum(ready(pod) for pod in self.agents(component)))
-                time.sleep(0.2)
+        def note(events: Iterable[str]) -> None:
+            for event in map(json.loads, events):
+                assert event["type"] != "ERROR", event
+                pods[event["object"]["metadata"]["name"]] = event["type"] != "DELETED" and ready(event["object"])
+                missing.append(declared - sum(pods.values()))
 
-        with ThreadPoolExecutor() as pool:
-            watching = pool.submit(watch)
+        # Polling with kubectl would take a large part of a core from the update.
+        watch = (
+            f"{path}&watch=1&timeoutSeconds={_WATCH_SECONDS}&resourceVersion={listed['metadata']['resourceVersion']}"
+        )
+        command = [toolchain.binary("kubectl"), "--kubeconfig", self.kubeconfig, "get", "--raw", watch]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as kubectl, ThreadPoolExecutor() as pool:
+            watching = pool.submit(note, (line for line in kubectl.stdout or () if line.endswith("\n")))
             try:
                 yield missing
+                assert kubectl.poll() is None, "the watch of the agents has ended early"
             finally:
-                done.set()
+                kubectl.kill()
             watching.result()
 
     def run(self, pod: str, *command: str, check: bool = True, stdin: str | None = None) -> str:
