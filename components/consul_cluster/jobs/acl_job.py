@@ -88,9 +88,8 @@ def create_acl_job(
             [cluster.naming.reserved_services, *settings.login_services, *settings.external_services]
         ),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
-        "SYNC_NODE": cluster.naming.sync,
-        "SYNC_GUARD": SYNC_GUARD,
         **entries_environment(settings, cluster.update.confirmed.get("image", "")),
+        **({} if settings.syncs else {"SYNC_NODE": cluster.naming.sync, "SYNC_GUARD": SYNC_GUARD}),
     }
     programs = [
         "apply_acls.sh",

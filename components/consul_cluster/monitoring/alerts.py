@@ -41,10 +41,11 @@ def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str,
     """
     alerts = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
-    alerts += [_disk_alert(naming, settings), *_snapshot_alerts(naming, settings), *_mesh_alerts(naming, settings)]
-    alerts += _memory_alerts(naming, settings)
+    alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings)]
+    alerts += _snapshot_alerts(naming, settings)
     alerts += (_peer_alert(naming, peer) for peer in settings.peers)
     alerts += [_merged_name_alert(naming)] if settings.syncs else []
+    alerts += _mesh_alerts(naming, settings)
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 

@@ -104,7 +104,7 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     yield members, members, _tcp_and_udp(SERF_LAN_PORT)
     yield members, servers, tcp(SERVER_RPC_PORT)
     # Before they start, a client and a server without data ask the servers for a leader.
-    yield agents + preflight + acl + snapshot, servers, tcp(HTTPS_PORT)
+    yield agents + preflight + acl, servers, tcp(HTTPS_PORT)
     # The health check checks the certificate at every port.
     yield health, servers, tcp(*SERVER_TLS_PORTS)
     yield health, clients, tcp(*CLIENT_TLS_PORTS)
@@ -125,12 +125,11 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # Clients run the health checks of the services that are registered with them, on any port.
     yield clients, other_projects, []
 
-    yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
     if settings.exposes_ui_service:
         yield _ANYBODY, servers, tcp(HTTPS_PORT)
     elif settings.ingress_enabled:
         yield [*in_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, tcp(HTTPS_PORT)
-    if settings.has_logins or settings.chart_namespace:
+    if settings.has_logins:
         # The API server is no pod, and its address depends on the platform.
         yield servers, _ANYBODY, _KUBERNETES_API
     if settings.ui_metrics_url:
@@ -138,25 +137,29 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     for sink in settings.metrics_sinks.model_dump(exclude_none=True).values():
         if not sink.startswith(("127.", "localhost:")):
             yield agents, _ANYBODY, _tcp_and_udp(port_of(sink))
-    if settings.snapshot_port:
-        yield snapshot + snapshot_test, _ANYBODY, tcp(settings.snapshot_port)
     yield clients, in_addresses(settings.check_addresses), []
-    if settings.cluster_dns != "none":
-        # A node's DNS cache calls from the host network.
-        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
-    # The official chart's controllers and gateways use no client.
-    yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
-    yield from _peer_connections(naming, settings)
-    yield from _gateway_connections(naming, settings)
     logout = jobs.get(naming.logout, [])
     yield logout, servers, tcp(HTTPS_PORT)
     yield logout, _ANYBODY, _KUBERNETES_API
+    # The official chart's controllers and gateways use no client.
+    yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
+    if settings.chart_namespace and not settings.has_logins:
+        yield servers, _ANYBODY, _KUBERNETES_API
+    if settings.cluster_dns != "none":
+        # A node's DNS cache calls from the host network.
+        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
+    yield snapshot, servers, tcp(HTTPS_PORT)
+    if settings.snapshot_port:
+        yield snapshot + snapshot_test, _ANYBODY, tcp(settings.snapshot_port)
+    yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
+    yield from _peer_connections(naming, settings)
     sync = jobs.get(naming.sync, [])
     yield sync, servers, tcp(HTTPS_PORT)
     if settings.register_services:
         yield sync, _ANYBODY, _KUBERNETES_API
     if settings.mesh_namespaces:
         yield from _mesh_connections(naming, settings)
+    yield from _gateway_connections(naming, settings)
 
 
 def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
@@ -164,8 +167,7 @@ def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     servers, sync = _pods(naming.labels(SERVER)), _pods(naming.workload_labels(naming.mesh_sync))
     (labelled,) = _pods(MESH_LABELS)
     mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
-    gateways = [each for name in settings.gateways for each in _pods(naming.workload_labels(naming.gateway(name)))]
-    yield mesh + gateways, servers, tcp(GRPC_TLS_PORT)
+    yield mesh, servers, tcp(GRPC_TLS_PORT)
     yield sync, servers, tcp(HTTPS_PORT)
     yield sync, _ANYBODY, _KUBERNETES_API
     yield sync, mesh, tcp(STATUS_PORT)
@@ -193,6 +195,7 @@ def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connect
     """Yield the connections of the gateways."""
     pods = {name: _pods(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
     clients, mesh = _pods(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
+    yield [*chain(*pods.values())], _pods(naming.labels(SERVER)), tcp(GRPC_TLS_PORT)
     # Until an update has replaced them, gateways of earlier versions get xDS from a client, which also checks them.
     for gateway in pods.values():
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
