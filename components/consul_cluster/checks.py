@@ -12,6 +12,7 @@ from consul_cluster.consul.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
+from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import RENDER, provider_renders
 from consul_cluster.kubernetes.platform_checks import platform_problems
@@ -26,20 +27,21 @@ from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, unusable_cas
 
 
-def check_declaration(naming: Naming, settings: Settings, update: Update, now: datetime) -> None:
+def check_declaration(naming: Naming, settings: Settings, update: Update, added: Contribution, now: datetime) -> None:
     """Raise RunError if the cluster cannot have its name or a setting."""
     if update.creates and (problem := name_problem(naming.name)):
         raise pulumi.RunError(problem)
     if update.creates:
         settings.check_new_cluster()
     if problems := [
-        *refused_configs(naming, settings),
-        *unknown_services(naming, settings),
+        *refused_configs(naming, settings, added.agent_config),
+        *unknown_services(naming, settings, added.services),
         *unusable_names(naming, settings),
         *unusable_entries(naming, settings),
         *unusable_gateways(settings, update.confirmed.get("image", "")),
         *shared_namespace(settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
+        *added.problems,
     ]:
         raise SettingsError(problems)
 
@@ -68,7 +70,7 @@ def check_live_cluster(settings: Settings, update: Update, live: LiveCluster, *,
     If the component `depends` on other resources, they may create what Kubernetes lacks. Then return it as warnings.
     """
     lacking = [*platform_problems(settings, update, live.platform)]
-    if problems := [*outdated_envoys(settings, update, live.old_envoys), *(() if depends else lacking)]:
+    if problems := [*outdated_envoys(settings, update, live.old_envoys), *live.problems, *(() if depends else lacking)]:
         raise SettingsError(problems)
     return [f"Unless a resource in depends_on changes this, {problem}" for problem in lacking]
 

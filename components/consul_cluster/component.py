@@ -1,11 +1,13 @@
 """The ConsulCluster component."""
 
 from datetime import UTC, datetime
+from functools import partial
 
 import pulumi
 from pydantic.alias_generators import to_camel
 
 from consul_cluster import phases
+from consul_cluster.addons.all_add_ons import AddOns
 from consul_cluster.changes.own_state import own_state
 from consul_cluster.changes.running_outputs import RunningOutputs, keep_outputs
 from consul_cluster.changes.stack_state import last_outputs
@@ -47,8 +49,10 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         check_provider(opts)
         state, opts = own_state(naming, read_state(), opts)
         update = read_update(name, declared, state)
-        check_declaration(naming, declared, update, now)
-        live = read_live_cluster(naming, declared, update, opts)
+        add_ons = AddOns()
+        added = add_ons.contribute(naming, declared, update)
+        check_declaration(naming, declared, update, added, now)
+        live = read_live_cluster(naming, declared, update, added, opts)
         depends = bool(opts.depends_on)
         # The volumes are part of the update's record.
         settings = with_storage(declared, update, live.platform, depends=depends)
@@ -57,13 +61,15 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         check_changes(settings, update, given)
         doubts = check_live_cluster(settings, update, live, depends=depends)
         with without_source_positions():
-            super().__init__(COMPONENT_TYPE, name, component_inputs(declared), hiding(settings, opts))
+            super().__init__(COMPONENT_TYPE, name, component_inputs(declared), hiding(settings, added.secrets, opts))
         for warning in (
             *doubts,
             *warnings(naming, settings, update, given, now),
+            *added.warnings,
             *provider_warnings(opts),
             *platform_warnings(settings, update, live.platform),
             *live_warnings(settings, live),
+            *live.warnings,
         ):
             pulumi.warn(warning, self)
         if update.new_volumes and is_connected() and (note := unanswered(live.platform)):
@@ -74,13 +80,14 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         steps, failure = Steps(self), Failure(name)
         with without_source_positions():
             refuse_takeover(naming, settings, update, self, opts)
-            credentials = phases.guard(name, settings, update, given, steps)
-            base = phases.lay_foundation(name, settings, update, credentials, steps)
-            checked = phases.check_servers(base, failure, steps)
-            prepared = phases.prepare(base, checked, steps)
+            credentials = phases.guard(name, settings, update, added, given, steps)
+            base = phases.lay_foundation(name, settings, update, added, credentials, steps)
+            checked = phases.check_servers(base, add_ons.create_checks(base, steps.next()), failure, steps)
+            prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
             agents = phases.run_agents(base, checked, prepared, steps)
             healthy = phases.check_health(base, prepared, agents, steps)
             parts = phases.open_up(base, agents, healthy, steps)
+            add_ons.create(phases.healthy_core(base, agents, healthy, steps))
         self._checks = [
             fail_with_children(self, f"The update of the cluster {name} has failed, so Pulumi deletes nothing")
         ]
@@ -89,7 +96,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
 
         # The servers and tokens of an earlier attempt do not last.
         running = RunningOutputs(self, {} if update.starts_over else last_outputs(state, name), failure)
-        values = hide(settings, output_values(parts))
+        values = hide(settings, added.secrets, output_values(parts))
         self._running = running_values(parts, values, running)
         # An attribute whose type is no Output keeps the declared value.
         Outputs.__init__(self, **values | {key: self._running[key] for key in OUTPUT_ATTRIBUTES})

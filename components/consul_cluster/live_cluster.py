@@ -14,17 +14,16 @@ import pulumi
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.name_owners import external_names, name_owners
+from consul_cluster.contribution import WARNING_SECONDS, Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
 from consul_cluster.mesh.intention_warnings import annotated_services, unknown_mentions
 from consul_cluster.mesh.running_envoys import needs_newer_envoy, pods_with_old_envoy
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import Problem, Settings
 
 _WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
 
-# How long to wait for an answer that can only cause a warning. It takes a moment to end kubectl.
-_WARNING_SECONDS = 0.95
 # The same if the update needs new volumes or APIs, and if it upgrades Consul under running Envoys.
 _PLATFORM_SECONDS = 15
 _UPGRADE_SECONDS = 60
@@ -39,6 +38,9 @@ class LiveCluster:
     """Kubernetes' answers, or why there is none. An answer is empty if this update does not need it."""
 
     platform: Platform = field(default_factory=Platform)
+    problems: Sequence[Problem] = ()
+    warnings: Sequence[str] = ()
+    """What the add-ons conclude from the answers to their questions."""
     annotated_services: Collection[str] | KubectlError = ()
     """Services of annotated pods and workloads."""
     missing_secrets: Sequence[str] | KubectlError = ()
@@ -47,10 +49,12 @@ class LiveCluster:
     """The pods whose Envoy is too old for the Consul to which this update upgrades."""
 
 
-def read_live_cluster(naming: Naming, settings: Settings, update: Update, opts: pulumi.ResourceOptions) -> LiveCluster:
+def read_live_cluster(
+    naming: Naming, settings: Settings, update: Update, added: Contribution, opts: pulumi.ResourceOptions
+) -> LiveCluster:
     """Ask the cluster of the component's provider."""
-    apis = [api for api in needed_apis(settings) if api.resource_type not in update.types]
-    seconds = _PLATFORM_SECONDS if update.new_volumes or update.adopts or apis else _WARNING_SECONDS
+    apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]
+    seconds = _PLATFORM_SECONDS if update.new_volumes or update.adopts or apis else WARNING_SECONDS
     needs_class = update.new_volumes and not settings.storage_nodes
     secrets = {secret for gateway in settings.gateways for secret in settings.secrets_of(gateway).values()}
     wanted = {
@@ -60,7 +64,9 @@ def read_live_cluster(naming: Naming, settings: Settings, update: Update, opts: 
     # Pods in other namespaces can log in only for a name that a setting lists.
     namespaces = settings.login_namespaces if wanted else ()
     upgrades = needs_newer_envoy(settings, update)
-    kubectl = _kubectl(opts, _UPGRADE_SECONDS if upgrades else seconds)
+    listed = [question for inquiry in added.inquiries for question in inquiry.questions]
+    questions = [question for index, question in enumerate(listed) if question not in listed[:index]]
+    kubectl = _kubectl(opts, max([_UPGRADE_SECONDS if upgrades else seconds, *(each.seconds for each in questions)]))
 
     def ask(seconds: float, question: Callable[[Kubectl], T]) -> Future[T | KubectlError]:
         return pool.submit(_asked, kubectl, seconds, question)
@@ -71,12 +77,20 @@ def read_live_cluster(naming: Naming, settings: Settings, update: Update, opts: 
         ingress = ask(seconds, _ingress_classes) if settings.ingress_enabled else None
         lacking = ask(seconds, partial(_missing_apis, apis)) if apis else None
         missing = ask(seconds, partial(_missing_secrets, naming.namespace, secrets)) if secrets else None
-        searches = [ask(_WARNING_SECONDS, partial(_annotated_services, each)) for each in namespaces]
+        searches = [ask(WARNING_SECONDS, partial(_annotated_services, each)) for each in namespaces]
         envoys = ask(_UPGRADE_SECONDS, partial(_old_envoys, naming, settings, update)) if upgrades else None
+        answers = [ask(each.seconds or seconds, partial(each.ask, *each.arguments)) for each in questions]
+    findings = [
+        finding
+        for inquiry in added.inquiries
+        for finding in inquiry.judge([answers[questions.index(each)].result() for each in inquiry.questions])
+    ]
     return LiveCluster(
         Platform(
             nodes.result(), storage and storage.result(), ingress and ingress.result(), lacking and lacking.result()
         ),
+        [each for each in findings if isinstance(each, Problem)],
+        [each for each in findings if isinstance(each, str)],
         _merged([search.result() for search in searches], wanted),
         missing.result() if missing else (),
         envoys.result() if envoys else (),

@@ -30,6 +30,10 @@ class Naming:
     name: str
     namespace: str
 
+    def of(self, role: str) -> str:
+        """Return the name of the objects of a role that has no property here."""
+        return f"{self.name}-{role}"
+
     @property
     def clients(self) -> str:
         """Return the name of the clients' StatefulSet or DaemonSet, and of their Service."""

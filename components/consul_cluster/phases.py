@@ -1,6 +1,6 @@
 """The phases of every update. What each changes, and why in this order: agents/README.md, Update."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 import pulumi
@@ -24,6 +24,7 @@ from consul_cluster.changes.guard import ServersGuard, create_guard, mark_health
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import METRICS, Token, all_tokens
+from consul_cluster.contribution import Contribution
 from consul_cluster.dns.cluster_dns import create_cluster_dns
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
@@ -81,6 +82,7 @@ class Foundation:
     """What pods need. A resource with `opts` waits only for the guard."""
 
     cluster: Cluster
+    added: Contribution
     keys: Keys
     authority: Authority
     certificates: AgentCertificates | None
@@ -122,16 +124,40 @@ class Agents:
     evidence: Evidence
 
 
-def guard(name: str, settings: Settings, update: Update, given: Mapping[int, GivenCa], steps: Steps) -> Credentials:
+@dataclass(frozen=True)
+class HealthyCore:
+    """What add-ons build on.
+
+    A resource with `opts` waits only for the guard, and one with `steps.next()` for the mark `healthy`. `tokens` are
+    the secret IDs by token name, known when Consul has created them; None without ACLs.
+    """
+
+    cluster: Cluster
+    added: Contribution
+    authority: Authority
+    services: Services
+    files: AgentFiles
+    acl: Acl | None
+    tokens: pulumi.Output[dict[str, str]] | None
+    healthy: pulumi.Stash
+    steps: Steps
+    opts: pulumi.ResourceOptions
+
+
+def guard(
+    name: str, settings: Settings, update: Update, added: Contribution, given: Mapping[int, GivenCa], steps: Steps
+) -> Credentials:
     """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
     keys = create_keys(name, settings, given, update, steps.next())
-    tokens = all_tokens(Naming(name, settings.namespace), settings)
+    tokens = all_tokens(Naming(name, settings.namespace), settings, added.tokens)
     accessors = declared_accessors(tokens, keys)
-    steps.done(create_guard(name, update, keys.fingerprints, accessors, steps.next()))
+    steps.done(create_guard(name, update, added.record, keys.fingerprints, accessors, steps.next()))
     return Credentials(keys, given, tokens, accessors.apply(update.revoked))
 
 
-def lay_foundation(name: str, settings: Settings, update: Update, credentials: Credentials, steps: Steps) -> Foundation:
+def lay_foundation(
+    name: str, settings: Settings, update: Update, added: Contribution, credentials: Credentials, steps: Steps
+) -> Foundation:
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
     opts, keys, given = steps.next(), credentials.keys, credentials.given_cas
     unchecked = create_namespace(Naming(name, settings.namespace), settings, update, opts)
@@ -140,38 +166,45 @@ def lay_foundation(name: str, settings: Settings, update: Update, credentials: C
     authority = Authority(name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
     certificates = authority.sign_for_agents(cluster.naming, opts)
     storage = create_storage(cluster, opts)
-    services = create_services(cluster, opts)
-    files = create_agent_files(cluster, secrets, opts)
-    acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, opts)
+    services = create_services(cluster, added, opts)
+    files = create_agent_files(cluster, added, secrets, opts)
+    acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, added.acl_steps, opts)
     snapshots = create_snapshot_scripts(cluster, acl, keys, opts)
     create_disruption_budgets(cluster, opts)
     steps.done(
-        *create_service_accounts(cluster, opts),
-        *create_network_policies(cluster, opts),
+        *create_service_accounts(cluster, added.workloads, opts),
+        *create_network_policies(cluster, added, opts),
         *fill_secrets(cluster, files, authority, certificates, keys, opts),
     )
-    return Foundation(cluster, keys, authority, certificates, storage, services, files, acl, snapshots, opts)
+    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, snapshots, opts)
 
 
-def check_servers(base: Foundation, failure: Failure, steps: Steps) -> Checked:
+def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, and let Envoy check the tracing before Consul gets it."""
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
     guard = ServersGuard(cluster.naming.name, volumes, watch_seconds(cluster.settings), base.opts)
-    revised = revision(agent_specs(cluster, base.files, base.storage, base.acl).servers)
+    revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(job, *create_tracing_check(cluster, steps.next()))
+    steps.done(job, *others, *create_tracing_check(cluster, steps.next()))
     return Checked(job, guard, failure, steps.next())
 
 
-def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
+def prepare(
+    base: Foundation, checked: Checked, others: Callable[[pulumi.ResourceOptions], Sequence[Job]], steps: Steps
+) -> Prepared:
     """Give the agents their tokens and files. Running servers first create new tokens, and save a snapshot."""
     cluster, prepares = base.cluster, base.cluster.update.prepares
     watched = checked.failure.watched
-    acl_jobs = create_acl_job(cluster, base.files, base.acl, checked.job, [], watched(checked.opts)) if prepares else []
+    acl_jobs = (
+        create_acl_job(cluster, base.files, base.acl, base.added.acl_steps, checked.job, [], watched(checked.opts))
+        if prepares
+        else []
+    )
     steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
     opts = steps.next()
     saved = create_snapshot_job(cluster, base.files, base.snapshots, [], watched(opts)) if prepares else []
+    saved += others(opts)
     start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
     runs = cluster.update.healthy and cluster.update.running_servers
@@ -182,13 +215,13 @@ def prepare(base: Foundation, checked: Checked, steps: Steps) -> Prepared:
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
     """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
     cluster, files = base.cluster, prepared.files
-    specs = agent_specs(cluster, files, base.storage, base.acl)
+    specs = agent_specs(cluster, files, base.storage, base.acl, base.added.agent_annotations)
     revised, watched = revision(specs.servers, specs.clients), checked.failure.watched
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
     servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
     steps.done(servers)
     acl_jobs = prepared.acl_jobs or create_acl_job(
-        cluster, files, base.acl, checked.job, [servers], watched(checked.opts)
+        cluster, files, base.acl, base.added.acl_steps, checked.job, [servers], watched(checked.opts)
     )
     clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
@@ -237,3 +270,21 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     routed = has_host(ingress, cluster.settings.ingress_host)
     keys, services = base.keys, base.services
     return Parts(cluster, keys, authority, base.certificates, agents.files, services, tokens, agents.evidence, routed)
+
+
+def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> HealthyCore:
+    """Return what add-ons build on. Nobody gets a token before it exists."""
+    tokens = known_after(agents.acl_jobs, base.acl.current_secret_ids()) if base.acl else None
+    steps.done(healthy)
+    return HealthyCore(
+        base.cluster,
+        base.added,
+        base.authority,
+        base.services,
+        agents.files,
+        base.acl,
+        tokens,
+        healthy,
+        steps,
+        base.opts,
+    )

@@ -1,6 +1,6 @@
 """Keep settings secret that are secrets in the stack's configuration: in the state, in previews and in outputs."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from typing import Any, Literal, cast, get_origin
 
@@ -25,10 +25,13 @@ def component_inputs(settings: Settings) -> dict[str, Any]:
     return inputs | {key: pulumi.Output.secret(value) for key, value in settings.secrets.items()}
 
 
-def hiding(settings: Settings, opts: pulumi.ResourceOptions | None) -> pulumi.ResourceOptions:
-    """Return the component's options, which hide secret settings in the inputs and outputs of all its resources."""
+def hiding(settings: Settings, derived: Sequence[Any], opts: pulumi.ResourceOptions | None) -> pulumi.ResourceOptions:
+    """Return the component's options, which hide secret settings in the inputs and outputs of all its resources.
+
+    `derived` are JSON values that come from secret settings.
+    """
     opts = pulumi.ResourceOptions.merge(opts, None)
-    if not (texts := _texts(settings)):
+    if not (texts := _texts(settings, derived)):
         return opts
 
     def transform(args: pulumi.ResourceTransformArgs) -> pulumi.ResourceTransformResult:
@@ -40,9 +43,9 @@ def hiding(settings: Settings, opts: pulumi.ResourceOptions | None) -> pulumi.Re
     return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(transforms=[transform]))
 
 
-def hide(settings: Settings, outputs: dict[str, Any]) -> dict[str, Any]:
+def hide(settings: Settings, derived: Sequence[Any], outputs: dict[str, Any]) -> dict[str, Any]:
     """Return the component's outputs; those are secrets that contain the text of a secret setting."""
-    texts = _texts(settings)
+    texts = _texts(settings, derived)
     return _hide(texts, outputs) if texts else outputs
 
 
@@ -56,13 +59,13 @@ def _hide(texts: set[str], value: Any) -> Any:
     return pulumi.Output.secret(value) if isinstance(value, str) and any(text in value for text in texts) else value
 
 
-def _texts(settings: Settings) -> set[str]:
+def _texts(settings: Settings, derived: Sequence[Any]) -> set[str]:
     """Return the texts to hide. Defaults, the namespace and the values of enumerations are public."""
     if not (secrets := settings.secrets):
         return set()
     public = {settings.namespace}
     # Envoy's bootstrap has the values of these JSON texts, not the texts.
-    found = {*_strings(asdict(settings.tracing) if "configEntries" in secrets else None)}
+    found = {*_strings(asdict(settings.tracing) if "configEntries" in secrets else None), *_strings([*derived])}
     for entry in Settings.entries():
         if get_origin(Settings.model_fields[entry.name].annotation) is Literal:
             continue

@@ -14,6 +14,7 @@ from pulumi_kubernetes.core.v1 import ConfigMap, Secret, Service
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
 from consul_cluster.consul.merged_config import agent_configs
+from consul_cluster.contribution import Contribution
 from consul_cluster.engine.order import known_after
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map
@@ -32,7 +33,7 @@ class AgentFiles:
     `server_files` and `client_files` map file names in the pods to keys in these Secrets, for the certificate and its
     private key. `gossip_secret` is the name of the Secret with the gossip keys, which `create_start_files` creates.
     `config` is the ConfigMap with the agents' configuration: at first a copy for the pre-flight check, then that of
-    `create_agent_config`.
+    `create_agent_config`. `config_files` are its files.
     """
 
     server_secret: pulumi.Output[str]
@@ -41,6 +42,7 @@ class AgentFiles:
     client_files: Mapping[str, str]
     gossip_secret: str
     config: ConfigMap
+    config_files: dict[str, str]
 
 
 def create_certificate_secrets(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[Secret]:
@@ -49,18 +51,22 @@ def create_certificate_secrets(cluster: Cluster, opts: pulumi.ResourceOptions) -
     return [Secret(name, metadata=cluster.metadata(name), opts=opts) for name in names]
 
 
-def create_agent_files(cluster: Cluster, secrets: Sequence[Secret], opts: pulumi.ResourceOptions) -> AgentFiles:
+def create_agent_files(
+    cluster: Cluster, added: Contribution, secrets: Sequence[Secret], opts: pulumi.ResourceOptions
+) -> AgentFiles:
     """Create a copy of the configuration for the pre-flight check. `secrets` are those for the certificates."""
     naming, settings = cluster.naming, cluster.settings
     server_secret, client_secret = (secret.metadata.name for secret in secrets)
-    config = create_config_map(naming.preflight, cluster, _configuration(cluster), opts)
+    configs = agent_configs(naming, settings, added.agent_config, added.server_defaults)
+    config_files = {file: agent_config.render(config) for file, config in configs.items()}
     return AgentFiles(
         server_secret,
         client_secret,
         _certificate_files(settings, agent_config.SERVER_CERTIFICATE, agent_config.SERVER_PRIVATE_KEY),
         _certificate_files(settings, agent_config.CLIENT_CERTIFICATE, agent_config.CLIENT_PRIVATE_KEY),
         naming.gossip,
-        config,
+        create_config_map(naming.preflight, cluster, config_files, opts),
+        config_files,
     )
 
 
@@ -71,13 +77,8 @@ def create_agent_config(
 
     If it changed before a check that fails, taking the change back would give it another name, and restart all agents.
     """
-    data = known_after(after, pulumi.Output.from_input(_configuration(cluster)))
+    data = known_after(after, pulumi.Output.from_input(files.config_files))
     return replace(files, config=create_config_map(cluster.naming.name, cluster, data, opts))
-
-
-def _configuration(cluster: Cluster) -> dict[str, str]:
-    configs = agent_configs(cluster.naming, cluster.settings)
-    return {file: agent_config.render(config) for file, config in configs.items()}
 
 
 def _certificate_files(settings: Settings, certificate: str, private_key: str) -> dict[str, str]:

@@ -1,5 +1,6 @@
 """The pod template of Consul agents: container, files, probes, spreading over nodes."""
 
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from pulumi_kubernetes.core.v1 import (
@@ -128,6 +129,7 @@ class Role:
     tls: VolumeArgsDict
     acl: Acl | None
     acl_file: str
+    annotations: Mapping[str, str]
     token_files: tuple[str, ...] = ()
     environment: dict[str, str] = field(default_factory=dict[str, str])
     fields: dict[str, str] = field(default_factory=dict[str, str])
@@ -165,6 +167,8 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
     metadata: ObjectMetaArgsDict = {"labels": labels}
     if settings.monitoring == "annotations":
         metadata["annotations"] = _SCRAPE
+    if role.annotations:
+        metadata["annotations"] = role.annotations
     containers = [_container(settings, role), *sidecars(settings)]
     volumes = [*_volumes(files, role), *extra_volumes(settings), *sidecar_volumes(settings)]
     spec: PodSpecArgsDict = {

@@ -121,8 +121,10 @@ def annotated_revision(spec: Mapping[str, object]) -> pulumi.Output[str]:
     return revision({key: value for key, value in spec.items() if key != "volume_claim_templates"})
 
 
-def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None) -> AgentSpecs:
-    """Return the specs: servers with one persistent volume each, clients with an emptyDir."""
+def agent_specs(
+    cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None, annotations: Mapping[str, str]
+) -> AgentSpecs:
+    """Return the specs: servers with one persistent volume each, clients with an emptyDir; both with `annotations`."""
     naming, settings = cluster.naming, cluster.settings
     addresses = {
         "CONSUL_HTTP_ADDR": agent_config.OWN_URL,
@@ -156,6 +158,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         tls=tls_volume(files.server_secret, files.server_files),
         acl=acl,
         acl_file=agent_config.SERVER_ACL,
+        annotations=annotations,
         token_files=(agent_config.MANAGEMENT_TOKEN,),
         environment={
             **addresses,
@@ -193,6 +196,7 @@ def agent_specs(cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl 
         tls=tls_volume(files.client_secret, files.client_files),
         acl=acl,
         acl_file=agent_config.CLIENT_ACL,
+        annotations=annotations,
         environment={
             **addresses,
             "JOIN_URL": agent_config.join_url(naming),

@@ -11,25 +11,12 @@ from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, ac
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
 from consul_cluster.consul.prepared_queries import QUERIES_FILE, queries_file
+from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import (
-    CLIENT,
-    GATEWAY,
-    HEALTH,
-    LOGOUT,
-    MESH_SYNC,
-    PEER_WATCH,
-    RULES_SYNC,
-    SERVER,
-    SNAPSHOT,
-    SYNC,
-)
+from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys
-
-# The beginnings of the names of the tokens that are keys of the agents' Secret.
-_MOUNTED_PREFIXES = (SERVER, CLIENT, HEALTH, SNAPSHOT, GATEWAY, PEER_WATCH, LOGOUT, SYNC, MESH_SYNC, RULES_SYNC)
 
 # Key of the ACL Job's ConfigMap, in addition to one key for each policy.
 REVOKED = "revoked"
@@ -73,11 +60,13 @@ def create_acl(
     tokens: Mapping[str, Token],
     keys: Keys,
     revoked: pulumi.Output[list[str]],
+    steps: Sequence[AclStep],
     opts: pulumi.ResourceOptions,
 ) -> Acl | None:
     """Create the Secret for the agents, still empty, and the Secrets and the ConfigMap for the Jobs.
 
-    `revoked` are the accessor IDs of tokens that were declared before. Without tokens, create nothing.
+    `revoked` are the accessor IDs of tokens that were declared before. The ConfigMap also has the files of the ACL
+    Job's `steps`. Without tokens, create nothing.
     """
     if not tokens:
         return None
@@ -95,6 +84,7 @@ def create_acl(
         policies[ENTRIES_FILE] = entries
     if queries := queries_file(cluster.settings):
         policies[QUERIES_FILE] = queries
+    policies |= {name: text for step in steps for name, text in step.files.items() if text}
     return Acl(
         tokens,
         seeds,
@@ -123,7 +113,7 @@ def fill_tokens(
         SERVER_ACL: acl_file(SERVER),
         CLIENT_ACL: acl_file(CLIENT),
         MANAGEMENT_TOKEN: token(MANAGEMENT),
-        **{token_file(name): token(name) for name in acl.tokens if name.startswith(_MOUNTED_PREFIXES)},
+        **{token_file(name): token(name) for name, each in acl.tokens.items() if each.mounted},
     }
     return [fill_secret(cluster.naming.agent_acl, cluster, known_after(after, acl.agents), files, opts)]
 

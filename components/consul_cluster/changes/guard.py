@@ -29,13 +29,14 @@ class RefusedError(Exception):
 def create_guard(
     name: str,
     update: Update,
+    others: Mapping[str, Any],
     fingerprints: Mapping[str, pulumi.Output[str]],
     accessors: pulumi.Output[list[str]],
     opts: pulumi.ResourceOptions,
 ) -> pulumi.Resource:
     """Create the record: the settings that a later change is compared with, and fingerprints of the keys.
 
-    `accessors` are the accessor IDs of the declared ACL tokens.
+    `accessors` are the accessor IDs of the declared ACL tokens. `others` is what add-ons record.
 
     All resources except the keys must depend on the record. Its hook refuses what refused_changes cannot know: a key
     with another value, and larger volumes of a StorageClass that does not allow them.
@@ -56,6 +57,7 @@ def create_guard(
         name,
         input={
             **update.record,
+            **others,
             **fingerprints,
             # A hook that waited for a failed read would never end.
             ACCESSORS: known_after(storage_classes, accessors),

@@ -50,9 +50,10 @@ SYNC_GUARD = "consul-cluster/sync"
 
 _POLICY_PREFIX = "consul-cluster-"
 
-_READ = '"" { policy = "read" }\n'
-_READ_CATALOG = f"node_prefix {_READ}service_prefix {_READ}"
-_WRITE_SERVICES = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
+READ = '"" { policy = "read" }\n'
+READ_CATALOG = f"node_prefix {READ}service_prefix {READ}"
+WRITE_SERVICES = f'service_prefix "" {{ policy = "write" }}\nservice "{AGENT}" {{ policy = "read" }}\n'
+"""Parts of the rules of policies."""
 
 
 @dataclass(frozen=True)
@@ -60,7 +61,8 @@ class Token:
     """The tokens of one purpose: one for each number in `generations`, the one in use first.
 
     They have a policy of their own with `rules`, the service identity of `service`, or Consul's built-in `policy`. Each
-    is derived from the random seed of its generation, which is in the Pulumi state.
+    is derived from the random seed of its generation, which is in the Pulumi state. A `mounted` token is a key of the
+    agents' Secret, so that a pod in the cluster's namespace can mount it.
     """
 
     name: str
@@ -68,6 +70,7 @@ class Token:
     rules: str = ""
     service: str = ""
     policy: str = ""
+    mounted: bool = False
 
     def current_secret_id(self, seeds: Mapping[int, str]) -> str:
         """Return the token of the generation in use, a secret."""
@@ -106,11 +109,11 @@ METRICS = "metrics"
 CHART = "chart"
 
 
-def all_tokens(naming: Naming, settings: Settings) -> dict[str, Token]:
-    """Return the tokens of a cluster by name; none without ACLs."""
+def all_tokens(naming: Naming, settings: Settings, others: Iterable[Token] = ()) -> dict[str, Token]:
+    """Return the tokens of a cluster, and `others`, by name; none without ACLs."""
     if not settings.acl_enabled:
         return {}
-    tokens = (*_own_tokens(naming, settings), *service_tokens(settings), *_access_tokens(settings))
+    tokens = (*_own_tokens(naming, settings), *others, *service_tokens(settings), *_access_tokens(settings))
     return {token.name: token for token in tokens}
 
 
@@ -120,43 +123,45 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     yield Token(MANAGEMENT, settings.management_keys, policy="global-management")
     agents = settings.agent_keys
     own = f'node_prefix "{naming.name}-" {{ policy = "write" }}\n'
-    yield Token(SERVER, agents, f'{_READ_CATALOG}{own}operator = "read"\n')
+    yield Token(SERVER, agents, f'{READ_CATALOG}{own}operator = "read"\n', mounted=True)
     write_clients = f'"{naming.clients}-" {{ policy = "write" }}\n'
     # A client needs `agent` to make its own agent join the servers (start_client.sh).
-    yield Token(CLIENT, agents, f"{_READ_CATALOG}node_prefix {write_clients}agent_prefix {write_clients}")
-    yield Token(DNS, agents, _READ_CATALOG)
+    yield Token(CLIENT, agents, f"{READ_CATALOG}node_prefix {write_clients}agent_prefix {write_clients}", mounted=True)
+    yield Token(DNS, agents, READ_CATALOG)
     # The health check deletes removed clients from the catalog.
-    nodes = f"node_prefix {_READ}node_prefix {write_clients}"
-    yield Token(HEALTH, agents, f'{nodes}agent_prefix {_READ}operator = "write"\nkeyring = "write"\n')
+    nodes = f"node_prefix {READ}node_prefix {write_clients}"
+    yield Token(HEALTH, agents, f'{nodes}agent_prefix {READ}operator = "write"\nkeyring = "write"\n', mounted=True)
     if settings.snapshot_schedule:
         # A snapshot contains all tokens, so Consul gives it only to a token that may change them:
         # https://developer.hashicorp.com/consul/api-docs/snapshot#generate-snapshot
-        yield Token(SNAPSHOT, agents, 'acl = "write"\n')
+        yield Token(SNAPSHOT, agents, 'acl = "write"\n', mounted=True)
     if settings.has_logins:
-        yield Token(LOGOUT, agents, 'acl = "write"\n')
-    yield Token(METRICS, settings.metrics_keys, f"agent_prefix {_READ}")
+        yield Token(LOGOUT, agents, 'acl = "write"\n', mounted=True)
+    yield Token(METRICS, settings.metrics_keys, f"agent_prefix {READ}")
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
-        yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {_READ}')
-    yield from (Token(gateway_token(name), agents, _gateway_rules(name, settings)) for name in settings.gateways)
+        yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {READ}')
+    yield from (
+        Token(gateway_token(name), agents, _gateway_rules(name, settings), mounted=True) for name in settings.gateways
+    )
     if settings.watches_peers:
         # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
-        yield Token(PEER_WATCH, agents, f'node_prefix {_READ}{services}peering = "read"\n')
+        yield Token(PEER_WATCH, agents, f'node_prefix {READ}{services}peering = "read"\n', mounted=True)
     if settings.syncs:
         own = f'node "{naming.sync}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
-        yield Token(SYNC, agents, f"node_prefix {_READ}{own}{_WRITE_SERVICES}")
+        yield Token(SYNC, agents, f"node_prefix {READ}{own}{WRITE_SERVICES}", mounted=True)
     if settings.mesh_namespaces:
         own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
         # It needs `mesh` to assign cluster IPs.
-        yield Token(MESH_SYNC, agents, f'{own}{_WRITE_SERVICES}mesh = "write"\n')
+        yield Token(MESH_SYNC, agents, f'{own}{WRITE_SERVICES}mesh = "write"\n', mounted=True)
     if settings.team_rules:
         owned = (f'service "{name}" {{ policy = "write", intentions = "write" }}\n' for name in team_services(settings))
-        yield Token(RULES_SYNC, agents, 'service_prefix "" { policy = "deny" }\n' + "".join(owned))
+        yield Token(RULES_SYNC, agents, 'service_prefix "" { policy = "deny" }\n' + "".join(owned), mounted=True)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'
-        yield Token(outside_token(agent), settings.service_keys, f"{_READ_CATALOG}{own}")
+        yield Token(outside_token(agent), settings.service_keys, f"{READ_CATALOG}{own}")
 
 
 def gateway_token(gateway: str) -> str:
@@ -170,9 +175,9 @@ def _gateway_rules(gateway: str, settings: Settings) -> str:
     linked = settings.terminating_gateway if gateway == TERMINATING_GATEWAY else ()
     own = "".join(f'service "{name}" {{ policy = "write" }}\n' for name in (gateway_service(gateway), *linked))
     if linked:
-        return f"node_prefix {_READ}{own}"
+        return f"node_prefix {READ}{own}"
     mesh = 'mesh = "write"\npeering = "read"\n' if gateway == MESH_GATEWAY else 'mesh = "read"\n'
-    return f"{_READ_CATALOG}{own}{mesh}"
+    return f"{READ_CATALOG}{own}{mesh}"
 
 
 def outside_token(agent: str) -> str:

@@ -44,21 +44,30 @@ _REGISTRATIONS = {"check", "checks", "service", "services"}
 _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.\w+\.(?!tls_cipher_suites\b)")
 
 
-def agent_configs(naming: Naming, settings: Settings) -> dict[str, dict[str, Any]]:
-    """Return the configuration of the servers and of the clients, by the name of its file."""
-    servers, defaults = naming.host(naming.name), default_config(settings)
-    server_defaults, client_defaults = defaults | default_server_config(settings), defaults | default_client_config()
+def agent_configs(
+    naming: Naming, settings: Settings, stanzas: Mapping[str, Any], server_defaults: Mapping[str, Any]
+) -> dict[str, dict[str, Any]]:
+    """Return the configuration of the servers and of the clients, by the name of its file.
+
+    Add-ons give `stanzas` to all agents, and `server_defaults` to the servers.
+    """
+    servers, defaults = naming.host(naming.name), default_config(settings) | {**stanzas}
+    server_defaults = defaults | default_server_config(settings) | {**server_defaults}
+    client_defaults = defaults | default_client_config()
     return {
         SERVER_FILE: _merged(_merged(server_defaults, server_config(settings, servers)), settings.server_config),
         CLIENT_FILE: _merged(_merged(client_defaults, client_config(settings, servers)), settings.client_config),
     }
 
 
-def refused_configs(naming: Naming, settings: Settings) -> Iterator[Problem]:
-    """Yield a problem for each setting with configuration that belongs to this program, or needs a token."""
+def refused_configs(naming: Naming, settings: Settings, stanzas: Mapping[str, Any]) -> Iterator[Problem]:
+    """Yield a problem for each setting with configuration that needs a token, or belongs to this program.
+
+    `stanzas` are those that add-ons give to all agents.
+    """
     for name, config in (("server_config", server_config), ("client_config", client_config)):
         extra: dict[str, Any] = getattr(settings, name)
-        if owned := sorted({*_owned_keys(config(settings, naming.host(naming.name)), extra)}):
+        if owned := sorted({*_owned_keys({**config(settings, naming.host(naming.name)), **stanzas}, extra)}):
             keys = {entry.key for entry in settings.entries()}
             instead = ", ".join(to_camel(key) for key in owned if to_camel(key) in keys)
             reason = f"it must not have {', '.join(owned)}{f': set {instead}' if instead else ''}"
@@ -75,7 +84,8 @@ def refused_configs(naming: Naming, settings: Settings) -> Iterator[Problem]:
 
 def unequal_limits(naming: Naming, settings: Settings) -> Iterator[str]:
     """Yield a warning if servers and clients accept values of different sizes."""
-    sizes = [_value_of(config["limits"], "kv_max_value_size") for config in agent_configs(naming, settings).values()]
+    configs = agent_configs(naming, settings, {}, {}).values()
+    sizes = [_value_of(config["limits"], "kv_max_value_size") for config in configs]
     if sizes[0] != sizes[1]:
         yield (
             f"{PROJECT}:serverConfig and clientConfig differ in limits.kv_max_value_size, so a write fails or succeeds "

@@ -25,6 +25,7 @@ from consul_cluster.consul.gateway_entries import known_kinds
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
 from consul_cluster.consul.prepared_queries import QUERIES_FILE
 from consul_cluster.consul.team_rules import team_environment
+from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
@@ -62,6 +63,7 @@ def create_acl_job(
     cluster: Cluster,
     files: AgentFiles,
     acl: Acl | None,
+    steps: Sequence[AclStep],
     preflight: Job,
     after: Sequence[pulumi.CustomResource],
     opts: pulumi.ResourceOptions,
@@ -90,6 +92,7 @@ def create_acl_job(
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         **entries_environment(settings, cluster.update.confirmed.get("image", "")),
         **({} if settings.syncs else {"SYNC_NODE": cluster.naming.sync, "SYNC_GUARD": SYNC_GUARD}),
+        **{name: value for step in steps for name, value in step.environment.items()},
     }
     programs = [
         "apply_acls.sh",
@@ -107,7 +110,7 @@ def create_acl_job(
         )
     # Pulumi shows the log of a failed Job as the error. It begins with the cause, because a success prints nothing.
     script = Script(
-        in_sequence(*(SCRIPTS / name for name in programs)),
+        in_sequence(*(SCRIPTS / name for name in programs), *(step.program for step in steps)),
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,

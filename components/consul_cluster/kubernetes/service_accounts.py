@@ -11,8 +11,10 @@ from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.metadata import with_extra
 
 
-def create_service_accounts(cluster: Cluster, opts: pulumi.ResourceOptions) -> Sequence[ServiceAccount]:
-    """Create the ServiceAccounts of servers, clients and Jobs. No token is mounted unless a pod asks for it."""
+def create_service_accounts(
+    cluster: Cluster, others: Sequence[str], opts: pulumi.ResourceOptions
+) -> Sequence[ServiceAccount]:
+    """Create the ServiceAccounts of servers, clients, Jobs and `others`. A pod gets no token unless it asks."""
     naming = cluster.naming
     return [
         ServiceAccount(
@@ -21,7 +23,7 @@ def create_service_accounts(cluster: Cluster, opts: pulumi.ResourceOptions) -> S
             automount_service_account_token=False,
             opts=opts,
         )
-        for name in (naming.name, naming.clients, *naming.workloads(cluster.settings))
+        for name in (naming.name, naming.clients, *naming.workloads(cluster.settings), *others)
     ]
 
 

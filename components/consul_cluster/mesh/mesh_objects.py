@@ -10,13 +10,14 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgs
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import CLIENT, CLOSED, MESH_LABELS, OPEN_PORT_NAMES, PORTS_LABEL
+from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
 from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.mesh.envoy import STATUS_PORT_NAME
 from consul_cluster.mesh.mesh_sync import create_pods_service
 from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
-from consul_cluster.network.policies import Peers, in_namespaces, scrapers, tcp
+from consul_cluster.network.policies import scrapers
 from consul_cluster.settings import Settings
 from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 

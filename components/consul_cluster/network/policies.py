@@ -3,17 +3,11 @@
 `allowed_connections` lists each connection once. The NetworkPolicies of the caller and of the target follow from it.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
-from ipaddress import ip_network
+from collections.abc import Iterator, Sequence
 from itertools import chain
 
 import pulumi
-from pulumi_kubernetes.networking.v1 import (
-    NetworkPolicy,
-    NetworkPolicyPeerArgsDict,
-    NetworkPolicyPortArgsDict,
-    NetworkPolicySpecArgsDict,
-)
+from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import (
@@ -27,81 +21,65 @@ from consul_cluster.consul.agent_config import (
     SERVER_TLS_PORTS,
     STATUS_PORT,
 )
+from consul_cluster.contribution import Contribution
 from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, MESH_LABELS, NAME_LABEL, SERVER
+from consul_cluster.kubernetes.connections import (
+    ANYBODY,
+    KUBERNETES_API,
+    Connection,
+    Peers,
+    Ports,
+    in_addresses,
+    in_namespaces,
+    tcp,
+    tcp_and_udp,
+    with_labels,
+    workload_pods,
+)
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
 from consul_cluster.settings.catalog_settings import host_and_port
 from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
 from consul_cluster.settings.kubernetes_syntax import is_ip
 
-Peers = list[NetworkPolicyPeerArgsDict]
-Ports = list[NetworkPolicyPortArgsDict]
-Connection = tuple[Peers, Peers, Ports]
-"""The callers, their targets, and the ports of the targets. Without ports, the callers may use all ports."""
-
-
-def tcp(*ports: int) -> Ports:
-    """Return TCP ports."""
-    return [{"port": port, "protocol": "TCP"} for port in ports]
-
-
-def _tcp_and_udp(port: int) -> Ports:
-    return [{"port": port, "protocol": "TCP"}, {"port": port, "protocol": "UDP"}]
-
-
-def _pods(labels: dict[str, str]) -> Peers:
-    return [{"pod_selector": {"match_labels": labels}}]
-
-
-def in_namespaces(names: Iterable[str]) -> Peers:
-    """Return peers for namespaces, selected by the label that Kubernetes sets on each; skip empty names."""
-    return [{"namespace_selector": {"match_labels": {"kubernetes.io/metadata.name": name}}} for name in names if name]
-
-
-def in_addresses(addresses: Iterable[str]) -> Peers:
-    """Return peers for IP addresses or networks."""
-    return [{"ip_block": {"cidr": str(ip_network(address))}} for address in addresses]
-
-
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
 # (https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/).
 _KUBERNETES_DNS = [*in_namespaces([DNS_NAMESPACE]), *in_addresses(["169.254.20.10"])]
 
-# The ports of Kubernetes' API: that of its Service, and those of API servers, also of minikube and MicroK8s.
-_KUBERNETES_API = tcp(443, 6443, 8443, 16443)
 
-# Stands for a rule without peers. With Cilium, the block 0.0.0.0/0 includes neither pods nor nodes:
-# https://github.com/cilium/cilium/issues/20550
-_ANYBODY: Peers = [{}]
-
-
-def create_network_policies(cluster: Cluster, opts: pulumi.ResourceOptions) -> Sequence[NetworkPolicy]:
+def create_network_policies(
+    cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions
+) -> Sequence[NetworkPolicy]:
     """Create the NetworkPolicies of `policy_specs`.
 
     If the stack creates the namespace, also deny all other traffic in it. An existing namespace may have other pods.
     """
-    specs = policy_specs(cluster.naming, cluster.settings)
+    specs = policy_specs(cluster.naming, cluster.settings, added)
     if cluster.settings.create_namespace:
         specs[f"{cluster.naming.name}-deny"] = {"pod_selector": {}, "policy_types": ["Ingress", "Egress"]}
     return [NetworkPolicy(name, metadata=cluster.metadata(name), spec=spec, opts=opts) for name, spec in specs.items()]
 
 
-def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+def allowed_connections(naming: Naming, settings: Settings, added: Contribution) -> Iterator[Connection]:
     """Yield who may call whom at which ports. Pure.
 
     Connections that depend on a setting come last: a setting then adds rules to a policy and moves no others.
     https://developer.hashicorp.com/consul/docs/install/ports
     """
-    agents, servers, clients = _pods(naming.labels()), _pods(naming.labels(SERVER)), _pods(naming.labels(CLIENT))
-    jobs = {job: _pods(naming.workload_labels(job)) for job in naming.workloads(settings)}
+    agents, servers, clients = (
+        with_labels(naming.labels()),
+        with_labels(naming.labels(SERVER)),
+        with_labels(naming.labels(CLIENT)),
+    )
+    jobs = {job: with_labels(naming.workload_labels(job)) for job in naming.workloads(settings)}
     preflight, health = jobs[naming.preflight], jobs[naming.health]
     # The settings decide whether these Jobs exist.
     acl, snapshot, snapshot_test = (jobs.get(job, []) for job in (naming.acl, naming.snapshot, naming.snapshot_test))
-    every_pod = [*agents, *chain.from_iterable(jobs.values())]
+    every_pod = [*agents, *workload_pods(naming, *jobs, *added.workloads)]
     members = [*agents, *in_addresses(settings.outside_agents.values())]
     other_projects, nodes = in_namespaces(settings.client_namespaces), in_addresses(settings.node_addresses)
 
-    yield members, members, _tcp_and_udp(SERF_LAN_PORT)
+    yield members, members, tcp_and_udp(SERF_LAN_PORT)
     yield members, servers, tcp(SERVER_RPC_PORT)
     # Before they start, a client and a server without data ask the servers for a leader.
     yield agents + preflight + acl, servers, tcp(HTTPS_PORT)
@@ -111,76 +89,77 @@ def allowed_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     # The pre-flight check asks how much memory they need.
     yield preflight, clients, tcp(HTTPS_PORT)
     # A resolver may run on the node or outside the cluster, and not every network plug-in can select it by its address.
-    resolvers = [*_KUBERNETES_DNS, *in_addresses(settings.dns_addresses)] if settings.dns_addresses else _ANYBODY
-    yield every_pod, resolvers, _tcp_and_udp(53)
+    resolvers = [*_KUBERNETES_DNS, *in_addresses(settings.dns_addresses)] if settings.dns_addresses else ANYBODY
+    yield every_pod, resolvers, tcp_and_udp(53)
 
     # https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
     openshift_dns = in_namespaces(["openshift-dns"] if settings.openshift else [])
-    yield every_pod, openshift_dns, _tcp_and_udp(5353)
-    yield agents, in_addresses(settings.recursors), _tcp_and_udp(53)
+    yield every_pod, openshift_dns, tcp_and_udp(5353)
+    yield agents, in_addresses(settings.recursors), tcp_and_udp(53)
 
     # Other projects call the clients, because the servers' HTTPS port also serves the UI.
     yield other_projects, clients, tcp(*CLIENT_TLS_PORTS)
-    yield other_projects, agents, _tcp_and_udp(DNS_PORT)
+    yield other_projects, agents, tcp_and_udp(DNS_PORT)
     # Clients run the health checks of the services that are registered with them, on any port.
     yield clients, other_projects, []
 
     if settings.exposes_ui_service:
-        yield _ANYBODY, servers, tcp(HTTPS_PORT)
+        yield ANYBODY, servers, tcp(HTTPS_PORT)
     elif settings.ingress_enabled:
-        yield [*in_namespaces([settings.ingress_namespace]), *nodes] or _ANYBODY, servers, tcp(HTTPS_PORT)
+        yield [*in_namespaces([settings.ingress_namespace]), *nodes] or ANYBODY, servers, tcp(HTTPS_PORT)
     if settings.has_logins:
         # The API server is no pod, and its address depends on the platform.
-        yield servers, _ANYBODY, _KUBERNETES_API
+        yield servers, ANYBODY, KUBERNETES_API
     if settings.ui_metrics_url:
-        yield servers, _ANYBODY, tcp(port_of(settings.ui_metrics_url))
+        yield servers, ANYBODY, tcp(port_of(settings.ui_metrics_url))
     for sink in settings.metrics_sinks.model_dump(exclude_none=True).values():
         if not sink.startswith(("127.", "localhost:")):
-            yield agents, _ANYBODY, _tcp_and_udp(port_of(sink))
+            yield agents, ANYBODY, tcp_and_udp(port_of(sink))
     yield clients, in_addresses(settings.check_addresses), []
     logout = jobs.get(naming.logout, [])
     yield logout, servers, tcp(HTTPS_PORT)
-    yield logout, _ANYBODY, _KUBERNETES_API
+    yield logout, ANYBODY, KUBERNETES_API
     # The official chart's controllers and gateways use no client.
     yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
     if settings.chart_namespace and not settings.has_logins:
-        yield servers, _ANYBODY, _KUBERNETES_API
+        yield servers, ANYBODY, KUBERNETES_API
     if settings.cluster_dns != "none":
         # A node's DNS cache calls from the host network.
-        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, _tcp_and_udp(DNS_PORT)
+        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, tcp_and_udp(DNS_PORT)
     yield snapshot, servers, tcp(HTTPS_PORT)
     if settings.snapshot_port:
-        yield snapshot + snapshot_test, _ANYBODY, tcp(settings.snapshot_port)
+        yield snapshot + snapshot_test, ANYBODY, tcp(settings.snapshot_port)
     yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
     yield from _peer_connections(naming, settings)
     sync = jobs.get(naming.sync, [])
     yield sync, servers, tcp(HTTPS_PORT)
     if settings.register_services:
-        yield sync, _ANYBODY, _KUBERNETES_API
+        yield sync, ANYBODY, KUBERNETES_API
     if settings.mesh_namespaces:
         yield from _mesh_connections(naming, settings)
     yield from _gateway_connections(naming, settings)
+    yield from added.connections
 
 
 def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
     """Yield the connections of Envoys to the servers, and those of the mesh sync and the rules sync."""
-    servers, sync = _pods(naming.labels(SERVER)), _pods(naming.workload_labels(naming.mesh_sync))
-    (labelled,) = _pods(MESH_LABELS)
+    servers, sync = with_labels(naming.labels(SERVER)), with_labels(naming.workload_labels(naming.mesh_sync))
+    (labelled,) = with_labels(MESH_LABELS)
     mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
     yield mesh, servers, tcp(GRPC_TLS_PORT)
     yield sync, servers, tcp(HTTPS_PORT)
-    yield sync, _ANYBODY, _KUBERNETES_API
+    yield sync, ANYBODY, KUBERNETES_API
     yield sync, mesh, tcp(STATUS_PORT)
     if settings.team_rules:
-        rules_sync = _pods(naming.workload_labels(naming.rules_sync))
+        rules_sync = with_labels(naming.workload_labels(naming.rules_sync))
         yield rules_sync, servers, tcp(HTTPS_PORT)
-        yield rules_sync, _ANYBODY, _KUBERNETES_API
+        yield rules_sync, ANYBODY, KUBERNETES_API
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
     """Yield the connections of the servers with those of peers, and of the pod that watches."""
-    servers = _pods(naming.labels(SERVER))
-    (any_servers,) = _pods({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
+    servers = with_labels(naming.labels(SERVER))
+    (any_servers,) = with_labels({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
     peers = settings.peers.values()
     near: Peers = [{**each, **any_servers} for each in in_namespaces(peer.namespace for peer in peers)]
     remote = near + in_addresses(dict.fromkeys(address for peer in peers for address in peer.addresses))
@@ -188,14 +167,14 @@ def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield remote, servers, tcp(GRPC_TLS_PORT)
     yield servers, remote, tcp(GRPC_TLS_PORT)
     if settings.watches_peers:
-        yield _pods(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
+        yield with_labels(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
 
 
 def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
     """Yield the connections of the gateways."""
-    pods = {name: _pods(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
-    clients, mesh = _pods(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
-    yield [*chain(*pods.values())], _pods(naming.labels(SERVER)), tcp(GRPC_TLS_PORT)
+    pods = {name: with_labels(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
+    clients, mesh = with_labels(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
+    yield [*chain(*pods.values())], with_labels(naming.labels(SERVER)), tcp(GRPC_TLS_PORT)
     # Until an update has replaced them, gateways of earlier versions get xDS from a client, which also checks them.
     for gateway in pods.values():
         yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
@@ -205,20 +184,20 @@ def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connect
     yield clients, for_peers, tcp(MESH_PORT)
     if settings.mesh_gateway_address:
         # The load balancer admits only the peers, and its calls come from nodes.
-        yield _ANYBODY, for_peers, tcp(MESH_PORT)
+        yield ANYBODY, for_peers, tcp(MESH_PORT)
     for peer in settings.peers.values():
         # This stack does not know the namespaces of a peer's mesh.
         remote: Peers = in_addresses(peer.addresses) or [{"namespace_selector": {}}]
         yield remote, for_peers if peer.exports else [], tcp(MESH_PORT)
         yield [each for name in settings.api_gateways for each in pods[name]], remote, tcp(MESH_PORT)
     for name, gateway in settings.api_gateways.items():
-        visitors = in_addresses(gateway.trusted_proxies) or _ANYBODY
+        visitors = in_addresses(gateway.trusted_proxies) or ANYBODY
         yield visitors, pods[name], tcp(*(listener.port for listener in gateway.listeners))
         yield pods[name], mesh + terminating, tcp(MESH_PORT)
     yield mesh, terminating, tcp(MESH_PORT)
     yield from ((terminating, *target) for target in _linked_targets(settings))
     if ports := settings.tracing.ports:
-        yield [*chain(*pods.values())], _ANYBODY, tcp(*ports)
+        yield [*chain(*pods.values())], ANYBODY, tcp(*ports)
 
 
 def _linked_targets(settings: Settings) -> Iterator[tuple[Peers, Ports]]:
@@ -226,7 +205,7 @@ def _linked_targets(settings: Settings) -> Iterator[tuple[Peers, Ports]]:
     linked, external = settings.terminating_gateway, settings.external_services
     for host, port in (host_and_port(address) for service in linked for address in external.get(service, ())):
         # A NetworkPolicy knows no host names.
-        yield in_addresses([host]) if is_ip(host) else _ANYBODY, tcp(port)
+        yield in_addresses([host]) if is_ip(host) else ANYBODY, tcp(port)
     if linked.keys() - external:
         machines = in_addresses([*settings.outside_agents.values(), *settings.check_addresses])
         yield in_namespaces(settings.client_namespaces) + machines, []
@@ -238,32 +217,32 @@ def scrapers(settings: Settings) -> Peers:
     return prometheus and [*prometheus, *in_addresses(settings.node_addresses)]
 
 
-def policy_specs(naming: Naming, settings: Settings) -> dict[str, NetworkPolicySpecArgsDict]:
+def policy_specs(naming: Naming, settings: Settings, added: Contribution) -> dict[str, NetworkPolicySpecArgsDict]:
     """Return the specs of the NetworkPolicies by their names. Pure."""
-    connections = list(allowed_connections(naming, settings))
+    connections = list(allowed_connections(naming, settings, added))
     pods = {
         f"{naming.name}-agents": naming.labels(),
         f"{naming.name}-servers": naming.labels(SERVER),
         f"{naming.name}-clients": naming.labels(CLIENT),
-        **{job: naming.workload_labels(job) for job in naming.workloads(settings)},
+        **{job: naming.workload_labels(job) for job in (*naming.workloads(settings), *added.workloads)},
     }
     return {name: _spec(labels, connections) for name, labels in pods.items()}
 
 
 def _spec(labels: dict[str, str], connections: Sequence[Connection]) -> NetworkPolicySpecArgsDict:
     """Return a policy with which the pods with these labels can open and accept their connections, and no others."""
-    (pods,) = _pods(labels)
+    (pods,) = with_labels(labels)
     # A rule without peers would allow all peers, so leave out connections whose other end is empty.
     return {
         "pod_selector": {"match_labels": labels},
         "policy_types": ["Ingress", "Egress"],
         "ingress": [
-            {"ports": ports} if callers == _ANYBODY else {"from_": callers, "ports": ports}
+            {"ports": ports} if callers == ANYBODY else {"from_": callers, "ports": ports}
             for callers, targets, ports in connections
             if pods in targets and callers
         ],
         "egress": [
-            {"ports": ports} if targets == _ANYBODY else {"to": targets, "ports": ports}
+            {"ports": ports} if targets == ANYBODY else {"to": targets, "ports": ports}
             for callers, targets, ports in connections
             if pods in callers and targets
         ],

@@ -17,6 +17,7 @@ from consul_cluster.consul.agent_config import (
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
 )
+from consul_cluster.contribution import Contribution
 from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
@@ -80,7 +81,7 @@ class Services:
     xds: Service | None
 
 
-def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
+def create_services(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Services:
     """Create the Services of a cluster: one for each agent that keeps its address, and others for groups of agents.
 
     `pulumi up` need not wait for their endpoints: the health check waits for the agents.
@@ -88,7 +89,7 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
     naming, settings = cluster.naming, cluster.settings
     servers = Service(
         naming.name,
-        metadata=_metadata(cluster, naming.name, SERVER),
+        metadata=service_metadata(cluster, naming.name, SERVER),
         spec={
             # A server is ready only with a leader, so servers must find each other before they are ready.
             "publish_not_ready_addresses": True,
@@ -108,7 +109,7 @@ def create_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> Services:
         to_clients["cluster_ip"] = "None"
     clients = Service(
         naming.clients,
-        metadata=_metadata(cluster, naming.clients, CLIENT, SKIP_AWAIT if every_node else None),
+        metadata=service_metadata(cluster, naming.clients, CLIENT, SKIP_AWAIT if every_node else None),
         spec=to_clients,
         opts=opts,
     )
@@ -122,7 +123,7 @@ def create_gateway_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> d
     services: dict[str, Service] = {}
     for gateway, spec in _gateway_specs(cluster.settings).items():
         name, address = cluster.naming.gateway(gateway), spec.get("load_balancer_ip")
-        metadata = _metadata(cluster, name, annotations=has_address(str(address)) if address else SKIP_AWAIT)
+        metadata = service_metadata(cluster, name, annotations=has_address(str(address)) if address else SKIP_AWAIT)
         spec["selector"] = cluster.naming.workload_labels(name)
         services[gateway] = Service(name, metadata=metadata, spec=spec, opts=opts)
     return services
@@ -161,8 +162,8 @@ def dns_host(service: ServiceSpec) -> str:
     return service.cluster_ip or "(assigned by Kubernetes)"
 
 
-def unknown_services(naming: Naming, settings: Settings) -> Iterator[Problem]:
-    """Yield a problem if `service_metadata` has a name that none of the cluster's Services has. Pure."""
+def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) -> Iterator[Problem]:
+    """Yield a problem if `service_metadata` has a name that is neither a Service here nor in `others`. Pure."""
     servers = naming.server_pods(settings.server_replicas)
     names = [
         *(naming.name, naming.clients, naming.client_api, naming.dns_service, naming.ui_service),
@@ -171,6 +172,7 @@ def unknown_services(naming: Naming, settings: Settings) -> Iterator[Problem]:
         *(map(_load_balancer, servers) if settings.server_addresses else ()),
         *_stable_clients(naming, settings),
         *map(naming.gateway, _gateway_specs(settings)),
+        *others,
     ]
     if unknown := [name for name in settings.service_metadata if name not in names]:
         reason = f"the cluster has no such Service; it has {', '.join(names)}"
@@ -199,7 +201,9 @@ def _create_own(cluster: Cluster, component: str, pod: str, opts: pulumi.Resourc
     if address := cluster.update.addresses.get(pod):
         spec["cluster_ip"] = address
     opts = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["spec.clusterIP"]))
-    return Service(pod, metadata=_metadata(cluster, pod, component, SKIP_AWAIT | SELECTOR_WAIVER), spec=spec, opts=opts)
+    return Service(
+        pod, metadata=service_metadata(cluster, pod, component, SKIP_AWAIT | SELECTOR_WAIVER), spec=spec, opts=opts
+    )
 
 
 def _create_ui(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
@@ -211,7 +215,7 @@ def _create_ui(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     }
     if settings.exposes_ui_service:
         spec["type"] = settings.ui_service_type
-    return Service(name, metadata=_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
+    return Service(name, metadata=service_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
 
 
 def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
@@ -230,7 +234,7 @@ def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     if settings.client_kind == DAEMON_SET or settings.client_replicas > 1:
         spec["selector"] = naming.labels(CLIENT)
         spec["session_affinity"] = "ClientIP"
-    metadata = _metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT)
+    metadata = service_metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT)
     return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
 
 
@@ -240,7 +244,7 @@ def _create_xds(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service | Non
         return None
     name = cluster.naming.xds_service
     spec: ServiceSpecArgsDict = {"selector": cluster.naming.labels(SERVER), "ports": [_GRPC_PORT]}
-    return Service(name, metadata=_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
+    return Service(name, metadata=service_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
 
 
 def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
@@ -255,7 +259,7 @@ def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Servic
     # PreferSameNode needs Kubernetes 1.34; registerPods implies 1.36.
     if settings.client_kind == DAEMON_SET and settings.register_pods:
         spec["traffic_distribution"] = "PreferSameNode"
-    metadata = _metadata(cluster, naming.client_api, CLIENT, SKIP_AWAIT)
+    metadata = service_metadata(cluster, naming.client_api, CLIENT, SKIP_AWAIT)
     return Service(naming.client_api, metadata=metadata, spec=spec, opts=opts)
 
 
@@ -268,7 +272,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
         name = _load_balancer(server)
         services[server] = Service(
             name,
-            metadata=_metadata(cluster, name, SERVER, has_address(address) | SELECTOR_WAIVER),
+            metadata=service_metadata(cluster, name, SERVER, has_address(address) | SELECTOR_WAIVER),
             spec={
                 "type": "LoadBalancer",
                 "load_balancer_ip": address,
@@ -295,9 +299,10 @@ def _pod_of(cluster: Cluster, component: str, pod: str) -> dict[str, str]:
     return cluster.naming.labels(component) | {POD_NAME_LABEL: pod}
 
 
-def _metadata(
+def service_metadata(
     cluster: Cluster, name: str, component: str | None = None, annotations: Mapping[str, str] | None = None
 ) -> ObjectMetaArgsDict:
+    """Return the metadata of a Service in the cluster's namespace, with what the settings add."""
     metadata = cluster.metadata(name, component)
     if annotations:
         metadata["annotations"] = annotations

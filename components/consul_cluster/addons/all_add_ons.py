@@ -1,0 +1,50 @@
+"""All add-ons, in a fixed order."""
+
+from typing import cast
+
+import pulumi
+from pulumi_kubernetes.batch.v1 import Job
+
+from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.changes.update import Update
+from consul_cluster.cluster import Cluster
+from consul_cluster.contribution import Contribution, combined
+from consul_cluster.engine.failures import Failure
+from consul_cluster.naming import Naming
+from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.settings import Settings
+
+ADD_ONS: tuple[type[AddOn], ...] = (
+    # ADD
+)
+"""The order of their steps in the ACL Job, of their rules in NetworkPolicies, and of their `create`."""
+
+
+class AddOns:
+    """The add-ons of one cluster. Each method calls that of every add-on."""
+
+    def __init__(self) -> None:
+        self._all = [add_on() for add_on in ADD_ONS]
+
+    def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
+        """Return what the core must do for the add-ons. Pure."""
+        return combined(each.contribute(naming, settings, update) for each in self._all)
+
+    def create_checks(self, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
+        """Create the Jobs that run beside the pre-flight check."""
+        return [job for each in self._all for job in each.create_checks(_with_all_settings(base.cluster), opts)]
+
+    def prepare(self, base: Foundation, failure: Failure, opts: pulumi.ResourceOptions) -> list[Job]:
+        """Create the Jobs that call the running servers before these change."""
+        cluster = _with_all_settings(base.cluster)
+        return [job for each in self._all for job in each.prepare(cluster, base, failure, opts)]
+
+    def create(self, core: HealthyCore) -> None:
+        """Create the add-ons' resources."""
+        for each in self._all:
+            each.create(_with_all_settings(core.cluster), core)
+
+
+def _with_all_settings(cluster: Cluster) -> AddOnCluster:
+    """Return the cluster with the type that its settings have: the core passes on those that it got."""
+    return AddOnCluster(cluster.naming, cast("Settings", cluster.settings), cluster.update, cluster.namespace)

@@ -1,0 +1,93 @@
+"""What add-ons ask of the core, as plain values: addons/README.md. For a plain cluster, all are empty. Pure."""
+
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, fields
+from pathlib import Path
+from typing import Any, NamedTuple, cast
+
+from consul_cluster.consul.acl_tokens import Token
+from consul_cluster.kubernetes.connections import Connection
+from consul_cluster.kubernetes.platform import Api
+from consul_cluster.settings import Problem
+
+WARNING_SECONDS = 0.95
+"""How long to wait for an answer that can only cause a warning. It takes a moment to end kubectl."""
+
+
+class AclStep(NamedTuple):
+    """A program that the ACL Job runs after it has created the tokens, with the management token.
+
+    It must be idempotent. Its `files` are in the folder STEP_FILES_DIR, except empty ones.
+    """
+
+    program: Path
+    environment: Mapping[str, str]
+    files: Mapping[str, str] = {}
+
+
+class Question(NamedTuple):
+    """A call of `ask(*arguments, kubectl)`. Equal questions are asked once.
+
+    Without `seconds`, it has as much time as the questions about the platform.
+    """
+
+    ask: Callable[..., Any]
+    arguments: tuple[Any, ...]
+    seconds: float = 0
+
+
+class Inquiry(NamedTuple):
+    """Questions to Kubernetes, and a function from their answers to problems and warnings.
+
+    An answer is a KubectlError if Kubernetes gave none.
+    """
+
+    questions: Sequence[Question]
+    judge: Callable[[Sequence[Any]], Iterable[Problem | str]]
+
+
+@dataclass(frozen=True, kw_only=True)
+class Contribution:
+    """What one add-on asks of the core, or all together."""
+
+    problems: Sequence[Problem] = ()
+    """They end the update before the first resource is registered."""
+    warnings: Sequence[str] = ()
+    apis: Sequence[Api] = ()
+    """The update is refused if Kubernetes lacks one."""
+    inquiries: Sequence[Inquiry] = ()
+
+    workloads: Sequence[str] = ()
+    """The names of Jobs and Deployments in the cluster's namespace. Each gets a ServiceAccount and a NetworkPolicy."""
+    connections: Sequence[Connection] = ()
+    services: Sequence[str] = ()
+    """The names of Services in the cluster's namespace, which `serviceMetadata` may have."""
+    exposes_grpc: bool = False
+    """Whether the servers' load balancers also have the gRPC port."""
+    prefers_same_node: bool = False
+    """Whether callers of a DaemonSet's API get the client on their node. It needs Kubernetes 1.34."""
+
+    tokens: Sequence[Token] = ()
+    acl_steps: Sequence[AclStep] = ()
+    agent_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    """Stanzas for all agents, also for those outside Kubernetes."""
+    server_defaults: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    """Stanzas for the servers, in which `serverConfig` may set other values."""
+    agent_annotations: Mapping[str, str] = field(default_factory=dict[str, str])
+
+    alerts: Sequence[Mapping[str, Any]] = ()
+    """Prometheus' alerting rules."""
+    record: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    """What the next update finds in `Update.last_record`."""
+    secrets: Sequence[Any] = ()
+    """JSON values that come from a secret setting. Their strings are hidden like that setting."""
+
+
+def combined(contributions: Iterable[Contribution]) -> Contribution:
+    """Return the contributions as one: lists in their order, maps merged, and a boolean true if it is in any."""
+    values: dict[str, Any] = {each.name: getattr(Contribution(), each.name) for each in fields(Contribution)}
+    for contribution in contributions:
+        for name, value in values.items():
+            more = getattr(contribution, name)
+            values[name] = (*cast("Any", value), *more) if isinstance(value, tuple) else value | more
+    return Contribution(**values)
