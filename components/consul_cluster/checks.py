@@ -8,7 +8,6 @@ import pulumi
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
-from consul_cluster.consul.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
@@ -38,7 +37,6 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, added:
         *unknown_services(naming, settings, added.services),
         *unusable_names(naming, settings),
         *unusable_entries(naming, settings),
-        *unusable_gateways(settings, update.confirmed.get("image", "")),
         *shared_namespace(settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
         *added.problems,

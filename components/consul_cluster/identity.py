@@ -55,7 +55,6 @@ SNAPSHOT = "snapshot"
 LOGOUT = "logout"
 """The role of the CronJob that deletes the tokens of dead pods, which has an ACL token like an agent."""
 
-GATEWAY = "gateway"
 PEER_WATCH = "peer-watch"
 """The roles of a gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
 

@@ -43,8 +43,6 @@ class LiveCluster:
     """What the add-ons conclude from the answers to their questions."""
     annotated_services: Collection[str] | KubectlError = ()
     """Services of annotated pods and workloads."""
-    missing_secrets: Sequence[str] | KubectlError = ()
-    """The Secrets that gateways need, and that do not exist."""
     old_envoys: Sequence[str] | KubectlError = ()
     """The pods whose Envoy is too old for the Consul to which this update upgrades."""
 
@@ -56,7 +54,6 @@ def read_live_cluster(
     apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]
     seconds = _PLATFORM_SECONDS if update.new_volumes or update.adopts or apis else WARNING_SECONDS
     needs_class = update.new_volumes and not settings.storage_nodes
-    secrets = {secret for gateway in settings.gateways for secret in settings.secrets_of(gateway).values()}
     wanted = {
         *unknown_mentions(settings, ()),
         *external_names(name_owners(settings.service_logins, settings.external_services)),
@@ -76,7 +73,6 @@ def read_live_cluster(
         storage = ask(seconds, partial(_storage_classes, settings.storage_class)) if needs_class else None
         ingress = ask(seconds, _ingress_classes) if settings.ingress_enabled else None
         lacking = ask(seconds, partial(_missing_apis, apis)) if apis else None
-        missing = ask(seconds, partial(_missing_secrets, naming.namespace, secrets)) if secrets else None
         searches = [ask(WARNING_SECONDS, partial(_annotated_services, each)) for each in namespaces]
         envoys = ask(_UPGRADE_SECONDS, partial(_old_envoys, naming, settings, update)) if upgrades else None
         answers = [ask(each.seconds or seconds, partial(each.ask, *each.arguments)) for each in questions]
@@ -92,7 +88,6 @@ def read_live_cluster(
         [each for each in findings if isinstance(each, Problem)],
         [each for each in findings if isinstance(each, str)],
         _merged([search.result() for search in searches], wanted),
-        missing.result() if missing else (),
         envoys.result() if envoys else (),
     )
 
@@ -150,11 +145,6 @@ def _merged(answers: Sequence[set[str] | KubectlError], wanted: set[str]) -> Col
     found = {service for answer in answers if not isinstance(answer, KubectlError) for service in answer}
     errors = [answer for answer in answers if isinstance(answer, KubectlError)]
     return errors[0] if errors and not wanted <= found else found
-
-
-def _missing_secrets(namespace: str, wanted: set[str], kubectl: Kubectl) -> tuple[str, ...]:
-    found = kubectl.run("--namespace", namespace, "get", "secrets", *wanted, "--ignore-not-found", "--output=name")
-    return tuple(name for name in sorted(wanted) if f"secret/{name}" not in found.split())
 
 
 def _old_envoys(naming: Naming, settings: Settings, update: Update, kubectl: Kubectl) -> tuple[str, ...]:

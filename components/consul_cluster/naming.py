@@ -129,10 +129,6 @@ class Naming:
         """Return the name of the CronJob that tests the last snapshot, and of its ServiceAccount and NetworkPolicy."""
         return f"{self.name}-snapshot-test"
 
-    def gateway(self, gateway: str) -> str:
-        """Return the name of a gateway's Deployment, ServiceAccount and Service."""
-        return f"{self.name}-{gateway}-gateway"
-
     @property
     def peer_watch(self) -> str:
         """Return the name of the Deployment that looks for silent peers, and of its ServiceAccount."""
@@ -203,7 +199,6 @@ class Naming:
             self.acl: settings.acl_enabled,
             self.snapshot: settings.snapshot_schedule,
             self.snapshot_test: settings.snapshot_schedule,
-            **dict.fromkeys(map(self.gateway, settings.gateways), True),
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
             self.sync: settings.syncs,

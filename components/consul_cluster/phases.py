@@ -46,7 +46,6 @@ from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
 from consul_cluster.mesh.envoy import cluster_mesh_sidecar
-from consul_cluster.mesh.gateways import create_gateways
 from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
 from consul_cluster.mesh.mesh_sync import create_mesh_sync
 from consul_cluster.mesh.official_chart import create_chart_secret
@@ -261,11 +260,11 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
     create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)
     create_cluster_dns(cluster, base.services, steps.next(healthy))
-    create_gateways(cluster, acl, closed)
     create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
     create_sync(cluster, agents.files, acl, steps.next(healthy))
     create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
+    steps.done(*mesh, *sync)
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
     routed = has_host(ingress, cluster.settings.ingress_host)
     keys, services = base.keys, base.services

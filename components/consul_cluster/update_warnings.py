@@ -7,7 +7,6 @@ import pulumi
 
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
-from consul_cluster.consul.gateway_warnings import gateway_warnings
 from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.consul_versions import dotted, oldest_envoy, unmaintained_warning
@@ -57,7 +56,6 @@ def warnings(
     if update.starts_over:
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(naming, settings)
-    yield from gateway_warnings(naming, settings)
     for key in (key for key in IGNORED_KEYS if key in settings.proxy_config and settings.mesh_namespaces):
         yield f"{PROJECT}:configEntries: the stack's Envoys ignore {key} in proxy-defaults. {IGNORED_KEYS[key]}"
 
@@ -82,12 +80,6 @@ def live_warnings(settings: Settings, live: LiveCluster) -> Iterator[str]:
                 f"{PROJECT}:externalServices.{name}: pods use this name too, and Kubernetes will refuse new ones. "
                 f"Choose another name. If they are one service, add NAMESPACE/{name} to serviceLogins"
             )
-    # A missing Secret is not refused: it may come with the same update.
-    for secret in () if isinstance(live.missing_secrets, KubectlError) else live.missing_secrets:
-        yield (
-            f"{PROJECT}: a gateway needs the Secret {secret} in the namespace {settings.namespace}, and the update "
-            "waits for it for at most 10 minutes. Create it, or correct tlsSecret or caSecret"
-        )
     if isinstance(live.old_envoys, KubectlError):
         needed = dotted(oldest_envoy(settings.image))
         yield f"Cannot check that all pods in the mesh have Envoy {needed} or later: {live.old_envoys}"

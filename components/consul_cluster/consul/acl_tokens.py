@@ -15,7 +15,6 @@ from consul_cluster.consul.team_rules import team_services
 from consul_cluster.identity import (
     AGENT,
     CLIENT,
-    GATEWAY,
     HEALTH,
     LOGOUT,
     MESH_SYNC,
@@ -27,7 +26,6 @@ from consul_cluster.identity import (
 )
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.settings.generations import generation_name
 
 DESCRIPTION_PREFIX = "consul-cluster "
@@ -141,9 +139,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
         yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {READ}')
-    yield from (
-        Token(gateway_token(name), agents, _gateway_rules(name, settings), mounted=True) for name in settings.gateways
-    )
     if settings.watches_peers:
         # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
@@ -162,22 +157,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'
         yield Token(outside_token(agent), settings.service_keys, f"{READ_CATALOG}{own}")
-
-
-def gateway_token(gateway: str) -> str:
-    """Return the name of a gateway's token."""
-    return GATEWAY if gateway == MESH_GATEWAY else f"{GATEWAY}-{gateway}"
-
-
-def _gateway_rules(gateway: str, settings: Settings) -> str:
-    """Return the least that a gateway needs: https://developer.hashicorp.com/consul/docs/secure/acl/token."""
-    # The terminating gateway presents the certificates of its services.
-    linked = settings.terminating_gateway if gateway == TERMINATING_GATEWAY else ()
-    own = "".join(f'service "{name}" {{ policy = "write" }}\n' for name in (gateway_service(gateway), *linked))
-    if linked:
-        return f"node_prefix {READ}{own}"
-    mesh = 'mesh = "write"\npeering = "read"\n' if gateway == MESH_GATEWAY else 'mesh = "read"\n'
-    return f"{READ_CATALOG}{own}{mesh}"
 
 
 def outside_token(agent: str) -> str:

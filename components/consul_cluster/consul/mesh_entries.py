@@ -5,12 +5,12 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from consul_cluster.consul.gateway_entries import ConfigEntry, gateway_entries, routed_calls
-from consul_cluster.consul.http_routes import with_route_defaults
+from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries, routed_calls
+from consul_cluster.addons.gateways.http_routes import with_route_defaults
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.mesh_rule_settings import (
     ANY_SERVICE,

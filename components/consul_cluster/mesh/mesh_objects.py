@@ -7,6 +7,7 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
+from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY, gateway_name
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
 from consul_cluster.identity import CLIENT, CLOSED, MESH_LABELS, OPEN_PORT_NAMES, PORTS_LABEL
@@ -19,7 +20,6 @@ from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import scrapers
 from consul_cluster.settings import Settings
-from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:
 # https://github.com/ovn-kubernetes/ovn-kubernetes/issues/2117. This is the port of the unused protocol Discard.
@@ -68,7 +68,9 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
     watchers += scrapers(settings)
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
     for gateway in (name for name in settings.gateways if name != TERMINATING_GATEWAY):
-        callers.append({**home, "pod_selector": {"match_labels": naming.workload_labels(naming.gateway(gateway))}})
+        callers.append(
+            {**home, "pod_selector": {"match_labels": naming.workload_labels(gateway_name(naming, gateway))}}
+        )
     return {
         "pod_selector": {"match_labels": MESH_LABELS},
         "policy_types": ["Ingress"],

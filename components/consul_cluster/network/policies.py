@@ -4,7 +4,6 @@
 """
 
 from collections.abc import Iterator, Sequence
-from itertools import chain
 
 import pulumi
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
@@ -15,7 +14,6 @@ from consul_cluster.consul.agent_config import (
     DNS_PORT,
     GRPC_TLS_PORT,
     HTTPS_PORT,
-    MESH_PORT,
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
     SERVER_TLS_PORTS,
@@ -28,7 +26,6 @@ from consul_cluster.kubernetes.connections import (
     KUBERNETES_API,
     Connection,
     Peers,
-    Ports,
     in_addresses,
     in_namespaces,
     tcp,
@@ -38,9 +35,6 @@ from consul_cluster.kubernetes.connections import (
 )
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, port_of
-from consul_cluster.settings.catalog_settings import host_and_port
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
-from consul_cluster.settings.kubernetes_syntax import is_ip
 
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
 # (https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/).
@@ -137,7 +131,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
         yield sync, ANYBODY, KUBERNETES_API
     if settings.mesh_namespaces:
         yield from _mesh_connections(naming, settings)
-    yield from _gateway_connections(naming, settings)
     yield from added.connections
 
 
@@ -168,47 +161,6 @@ def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield servers, remote, tcp(GRPC_TLS_PORT)
     if settings.watches_peers:
         yield with_labels(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
-
-
-def _gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
-    """Yield the connections of the gateways."""
-    pods = {name: with_labels(naming.workload_labels(naming.gateway(name))) for name in settings.gateways}
-    clients, mesh = with_labels(naming.labels(CLIENT)), in_namespaces(settings.mesh_namespaces)
-    yield [*chain(*pods.values())], with_labels(naming.labels(SERVER)), tcp(GRPC_TLS_PORT)
-    # Until an update has replaced them, gateways of earlier versions get xDS from a client, which also checks them.
-    for gateway in pods.values():
-        yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
-        yield clients + scrapers(settings), gateway, tcp(STATUS_PORT)
-    for_peers, terminating = pods.get(MESH_GATEWAY, []), pods.get(TERMINATING_GATEWAY, [])
-    yield for_peers, mesh + terminating, tcp(MESH_PORT)
-    yield clients, for_peers, tcp(MESH_PORT)
-    if settings.mesh_gateway_address:
-        # The load balancer admits only the peers, and its calls come from nodes.
-        yield ANYBODY, for_peers, tcp(MESH_PORT)
-    for peer in settings.peers.values():
-        # This stack does not know the namespaces of a peer's mesh.
-        remote: Peers = in_addresses(peer.addresses) or [{"namespace_selector": {}}]
-        yield remote, for_peers if peer.exports else [], tcp(MESH_PORT)
-        yield [each for name in settings.api_gateways for each in pods[name]], remote, tcp(MESH_PORT)
-    for name, gateway in settings.api_gateways.items():
-        visitors = in_addresses(gateway.trusted_proxies) or ANYBODY
-        yield visitors, pods[name], tcp(*(listener.port for listener in gateway.listeners))
-        yield pods[name], mesh + terminating, tcp(MESH_PORT)
-    yield mesh, terminating, tcp(MESH_PORT)
-    yield from ((terminating, *target) for target in _linked_targets(settings))
-    if ports := settings.tracing.ports:
-        yield [*chain(*pods.values())], ANYBODY, tcp(*ports)
-
-
-def _linked_targets(settings: Settings) -> Iterator[tuple[Peers, Ports]]:
-    """Yield where the services of the terminating gateway may be."""
-    linked, external = settings.terminating_gateway, settings.external_services
-    for host, port in (host_and_port(address) for service in linked for address in external.get(service, ())):
-        # A NetworkPolicy knows no host names.
-        yield in_addresses([host]) if is_ip(host) else ANYBODY, tcp(port)
-    if linked.keys() - external:
-        machines = in_addresses([*settings.outside_agents.values(), *settings.check_addresses])
-        yield in_namespaces(settings.client_namespaces) + machines, []
 
 
 def scrapers(settings: Settings) -> Peers:

@@ -9,14 +9,7 @@ from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import (
-    DNS_PORT,
-    GRPC_TLS_PORT,
-    HTTPS_PORT,
-    MESH_PORT,
-    SERF_LAN_PORT,
-    SERVER_RPC_PORT,
-)
+from consul_cluster.consul.agent_config import DNS_PORT, GRPC_TLS_PORT, HTTPS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
 from consul_cluster.contribution import Contribution
 from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
@@ -24,8 +17,6 @@ from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.naming import Naming
 from consul_cluster.settings import ObjectMetadata, Problem, Settings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, ApiGateway
-from consul_cluster.settings.kubernetes_syntax import is_ip
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -118,45 +109,6 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
     return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns, xds)
 
 
-def create_gateway_services(cluster: Cluster, opts: pulumi.ResourceOptions) -> dict[str, Service]:
-    """Create the Services in front of gateways. The update waits only for an IP address that a setting asks for."""
-    services: dict[str, Service] = {}
-    for gateway, spec in _gateway_specs(cluster.settings).items():
-        name, address = cluster.naming.gateway(gateway), spec.get("load_balancer_ip")
-        metadata = service_metadata(cluster, name, annotations=has_address(str(address)) if address else SKIP_AWAIT)
-        spec["selector"] = cluster.naming.workload_labels(name)
-        services[gateway] = Service(name, metadata=metadata, spec=spec, opts=opts)
-    return services
-
-
-def _gateway_specs(settings: Settings) -> dict[str, ServiceSpecArgsDict]:
-    """Return the spec of the Service of each gateway that has one, without a selector."""
-    specs = {name: _api_gateway_spec(gateway) for name, gateway in settings.api_gateways.items()}
-    if address := settings.mesh_gateway_address:
-        callers = {each for peer in settings.peers.values() if peer.exports for each in peer.addresses}
-        specs[MESH_GATEWAY] = {
-            "type": "LoadBalancer",
-            "load_balancer_source_ranges": sorted(callers),
-            "ports": [{"name": "mesh", "port": MESH_PORT}],
-        }
-        if is_ip(address):
-            specs[MESH_GATEWAY]["load_balancer_ip"] = address
-    return specs
-
-
-def _api_gateway_spec(gateway: ApiGateway) -> ServiceSpecArgsDict:
-    spec: ServiceSpecArgsDict = {
-        "type": gateway.service_type,
-        "ports": [{"name": f"port-{each.port}", "port": each.port} for each in gateway.listeners],
-    }
-    # Only Local keeps the caller's address. A load balancer finds the nodes that have a pod, but the caller of a node
-    # port may use any node.
-    needs_address = gateway.service_type == "LoadBalancer" or gateway.trusted_proxies
-    if gateway.service_type != "ClusterIP":
-        spec["external_traffic_policy"] = gateway.external_traffic_policy or ("Local" if needs_address else "Cluster")
-    return spec
-
-
 def dns_host(service: ServiceSpec) -> str:
     """Return the DNS Service's address. Kubernetes assigns it, so it is unknown in the preview of a new cluster."""
     return service.cluster_ip or "(assigned by Kubernetes)"
@@ -171,7 +123,6 @@ def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) 
         *servers,
         *(map(_load_balancer, servers) if settings.server_addresses else ()),
         *_stable_clients(naming, settings),
-        *map(naming.gateway, _gateway_specs(settings)),
         *others,
     ]
     if unknown := [name for name in settings.service_metadata if name not in names]:

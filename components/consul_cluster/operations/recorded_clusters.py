@@ -9,12 +9,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
 from consul_cluster.changes import mark
 from consul_cluster.changes.stack_state import STASH_TYPE
 from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.naming import Naming
 from consul_cluster.operations.terminal import OperationError, run
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY
 from consul_cluster.settings.generations import generation_name, generations
 from consul_cluster.trust.given_ca import given_cas
 
@@ -67,7 +67,9 @@ class RecordedCluster:
     @property
     def gateways(self) -> list[str]:
         """Return the names of the gateways: those that the settings declare, or whose Deployment exists."""
-        single = (name for name in (MESH_GATEWAY, TERMINATING_GATEWAY) if self.naming.gateway(name) in self.deployments)
+        single = (
+            name for name in (MESH_GATEWAY, TERMINATING_GATEWAY) if gateway_name(self.naming, name) in self.deployments
+        )
         return [*single, *self.settings.get("apiGateways", ())]
 
     def generations(self, setting: str) -> list[int]:

@@ -11,6 +11,7 @@ from typing import Self
 
 from pydantic import model_validator
 
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY
 from consul_cluster.consul_versions import MAINTAINED, dotted, is_too_old, oldest_envoy
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.image_references import tag_version
@@ -19,7 +20,7 @@ from consul_cluster.settings.catalog_settings import CatalogSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings, hides_other_names
 from consul_cluster.settings.consul_settings import ConsulSettings
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, GatewaySettings
+from consul_cluster.settings.gateway_settings import GatewaySettings
 from consul_cluster.settings.ingress_settings import IngressSettings
 from consul_cluster.settings.key_settings import KeySettings
 from consul_cluster.settings.kubernetes_syntax import is_service_name

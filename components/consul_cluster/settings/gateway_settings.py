@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal, Self, cast
 
 from pydantic import AfterValidator, BeforeValidator, WrapValidator, model_validator
 
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY
 from consul_cluster.settings.catalog_settings import ServiceName
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
 from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME, OBJECT_NAME_MAX_CHARACTERS, is_host_name, is_ip
@@ -17,20 +18,11 @@ from consul_cluster.settings.setting import Change, Setting
 from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import Host, Resources, SettingsModel, Word, distinct, matching, only
 
-MESH_GATEWAY = "mesh"
-TERMINATING_GATEWAY = "terminating"
-"""The names of the two gateways that a cluster has at most once. An API gateway has its key in `apiGateways`."""
-
 GATEWAY_DRAIN_SECONDS = 20
 """How long a stopping gateway serves by default."""
 
 # Each listener adds a health check to Envoy, and cloud load balancers limit their ports.
 _MOST_LISTENERS = 20
-
-
-def gateway_service(gateway: str) -> str:
-    """Return a gateway's service in Consul. No pod can log in for a name with an underscore."""
-    return f"{gateway}_gateway"
 
 
 def _public_address(host: str) -> str:

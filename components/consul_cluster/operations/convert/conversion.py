@@ -9,6 +9,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from consul_cluster.addons.gateways.names import gateway_service
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.operations.convert.chart_pods import CHART_GROUP, mesh_pod
 from consul_cluster.operations.convert.chart_values import chart_values, convert_values
@@ -27,7 +28,6 @@ from consul_cluster.operations.convert.rule_placement import place_rules
 from consul_cluster.operations.convert.stack_config import stack_config
 from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, text_at
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.gateway_settings import gateway_service
 
 
 class Conversion(NamedTuple):

@@ -3,9 +3,10 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name, gateway_service
+from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.catalog.annotation_rules import MESH
 from consul_cluster.catalog.pod_layout import container_name
-from consul_cluster.consul.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.identity import ENVOY, selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, live_entries, upstream_of
@@ -21,7 +22,6 @@ from consul_cluster.operations.gateway_routes import refusal, routes_of, service
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.settings.mesh_rule_settings import value_in
 
 
@@ -31,7 +31,7 @@ def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: 
     if gateway not in cluster.gateways:
         known = ", ".join(map(gateway_service, cluster.gateways))
         raise OperationError(f"The stack has no gateway {own}; it has {known or 'none'}")
-    pods = server.objects("pods", selector(naming.workload_labels(naming.gateway(gateway))))
+    pods = server.objects("pods", selector(naming.workload_labels(gateway_name(naming, gateway))))
     pods = [pod for pod in pods if pod_state(pod) != ENDING]
     is_api = gateway not in (MESH_GATEWAY, TERMINATING_GATEWAY)
     routes = routes_of(server, own) if is_api else []
@@ -128,6 +128,8 @@ def _count(server: Server, pods: Sequence[Json], pattern: str) -> int:
 def _verified(server: Server, pods: Sequence[Json], service: str) -> tuple[str, str]:
     if failures := _count(server, pods, f"^cluster[.]{service}[.].*[.]ssl[.]fail_verify_"):
         restart = f"kubectl -n {server.naming.namespace} rollout restart deployment/"
-        remedy = f"Check serverName and caSecret, and then run {restart}{server.naming.gateway(TERMINATING_GATEWAY)}"
+        remedy = (
+            f"Check serverName and caSecret, and then run {restart}{gateway_name(server.naming, TERMINATING_GATEWAY)}"
+        )
         return f"the running pods have rejected the certificate of {service} {failures} times", remedy
     return f"the gateway has rejected no certificate of {service}", ""

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
+from consul_cluster.addons.gateways.names import gateway_name, gateway_service
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
@@ -28,7 +29,6 @@ from consul_cluster.operations.status.pod_problems import cannot_start, not_read
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
-from consul_cluster.settings.gateway_settings import gateway_service
 from consul_cluster.settings.generations import GOSSIP_KEYS, generation_name
 
 # For Kubernetes' API, and for a pod that is not ready: Kubernetes tries for 30 s to reach a node that is gone.
@@ -148,7 +148,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
     syncs = (naming.sync, naming.mesh_sync, naming.rules_sync)
-    beside_agents = (*map(naming.gateway, cluster.gateways), naming.peer_watch, *syncs)
+    beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.peer_watch, *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
     workload_problems += missing.result()

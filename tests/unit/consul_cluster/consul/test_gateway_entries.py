@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.addons.gateways.gateway_entries import known_kinds, unusable_gateways
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.consul.gateway_entries import known_kinds, unusable_gateways
 from consul_cluster.consul.mesh_entries import mesh_entries, unusable_entries
 from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError

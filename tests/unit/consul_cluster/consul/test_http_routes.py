@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consul_cluster.consul.gateway_warnings import gateway_warnings
+from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
+from consul_cluster.addons.gateways.service_entries import ServiceEntries, as_timeout, seconds_of
 from consul_cluster.consul.mesh_entries import mesh_entries
-from consul_cluster.consul.service_entries import ServiceEntries, as_timeout, seconds_of
 from consul_cluster.naming import Naming
 from consul_cluster.operations.explain.gateway_steps import timeout_step
 from consul_cluster.settings import SettingsError

@@ -8,6 +8,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from consul_cluster.addons.gateways.names import gateway_name
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server
@@ -86,7 +87,7 @@ def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
 
 
 def test_only_a_deployment_in_the_namespace_must_have_a_pod_beside_the_agents(answers: dict[str, Any]) -> None:
-    found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, CLUSTER.naming.gateway("mesh")]))
+    found = ask("dev", replace(CLUSTER, deployments=[CLUSTER.naming.dns_service, gateway_name(CLUSTER.naming, "mesh")]))
     (problem,) = found.workload_problems
     assert problem.startswith("The Deployment consul-mesh-gateway has no pod")
 
@@ -140,4 +141,4 @@ def test_another_kubernetes_cluster_is_an_error(monkeypatch: pytest.MonkeyPatch)
 
     monkeypatch.setattr(Server, "kubectl", kubectl)
     with pytest.raises(OperationError, match="current context has no pod of the cluster consul in the namespace shop"):
-        ask("blue", replace(CLUSTER, deployments=[CLUSTER.naming.gateway("mesh")]))
+        ask("blue", replace(CLUSTER, deployments=[gateway_name(CLUSTER.naming, "mesh")]))

@@ -3,9 +3,10 @@
 import re
 from collections.abc import Iterable, Iterator
 
-from consul_cluster.consul.gateway_entries import gateway_entries
-from consul_cluster.consul.http_routes import routed_services
-from consul_cluster.consul.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words
+from consul_cluster.addons.gateways.gateway_entries import gateway_entries
+from consul_cluster.addons.gateways.http_routes import routed_services
+from consul_cluster.addons.gateways.names import gateway_name
+from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words
 from consul_cluster.identity import PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import ObjectMetadata, Settings
@@ -57,7 +58,7 @@ def _of_routes(settings: Settings, entries: ServiceEntries) -> Iterator[str]:
 
 
 def _of_load_balancers(naming: Naming, settings: Settings) -> Iterator[str]:
-    for name in map(naming.gateway, settings.api_gateways):
+    for name in (gateway_name(naming, each) for each in settings.api_gateways):
         annotations = settings.service_metadata.get(name, ObjectMetadata()).annotations.items()
         if any(re.search("proxy.?protocol[^=]*=(?!false|none)", f"{key}={value}") for key, value in annotations):
             yield (

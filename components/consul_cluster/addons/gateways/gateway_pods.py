@@ -1,19 +1,22 @@
 """The Deployments of the gateways: into the mesh, out of it, and for peers. See README.md beside this file."""
 
-from pathlib import Path
 from typing import Any
 
 import pulumi
 from pulumi_kubernetes.core.v1 import PodSpecArgsDict, VolumeArgsDict
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.gateways import SCRIPTS
+from consul_cluster.addons.gateways.gateway_entries import secret_dir
+from consul_cluster.addons.gateways.gateway_health import STARTED_PATH, gateway_bootstrap
+from consul_cluster.addons.gateways.gateway_services import create_gateway_services
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gateway_service, gateway_token
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import RUN_DIR
 from consul_cluster.catalog.sidecar import sleep_before_stop
-from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import GENERATION_META, gateway_token
+from consul_cluster.consul.acl_tokens import GENERATION_META
 from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
-from consul_cluster.consul.gateway_entries import secret_dir
 from consul_cluster.identity import CLOSED, MESH_LABELS, PORTS_LABEL
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.deployments import create_deployment
@@ -23,10 +26,8 @@ from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
-from consul_cluster.mesh.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.mesh.mesh_objects import scrape_annotations
-from consul_cluster.network.services import create_gateway_services
-from consul_cluster.settings.gateway_settings import MESH_GATEWAY, GatewayPods, gateway_service
+from consul_cluster.settings.gateway_settings import GatewayPods
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60
@@ -41,7 +42,6 @@ _ROLLOUT_SECONDS = 600
 _ROLLOUT = {"type": "RollingUpdate", "rolling_update": {"max_surge": "25%", "max_unavailable": 0}}
 _ROLLOUT_STEPS = 4
 
-_RAISE_LIMITS = Path(__file__).with_name("scripts") / "raise_limits.sh"
 
 # From then on, Envoy closes each HTTP connection after its next answer. It stays ready, and accepts new ones.
 _DRAIN = (
@@ -59,7 +59,7 @@ _SHARED = (
 )
 
 
-def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+def create_gateways(cluster: AddOnCluster, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
     """Create a Deployment and a PodDisruptionBudget for each gateway, after its Service if it has one."""
     naming, settings = cluster.naming, cluster.settings
     services = create_gateway_services(cluster, opts)
@@ -68,7 +68,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
     token = {GENERATION_META: str(settings.agent_keys[0])} if acl else {}
     annotations = scrape_annotations(settings) | token
     for gateway in settings.gateways:
-        name, size = naming.gateway(gateway), settings.gateway_pods.get(gateway, GatewayPods())
+        name, size = gateway_name(naming, gateway), settings.gateway_pods.get(gateway, GatewayPods())
         labels = naming.workload_labels(name)
         # The NetworkPolicy for open ports could select gateways only if their namespace is in the mesh.
         closed = {PORTS_LABEL: CLOSED} if settings.namespace in settings.mesh_namespaces else {}
@@ -99,7 +99,7 @@ def create_gateways(cluster: Cluster, acl: Acl | None, opts: pulumi.ResourceOpti
         create_workload_budget(name, cluster, opts)
 
 
-def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> PodSpecArgsDict:
+def _pod(gateway: str, size: GatewayPods, cluster: AddOnCluster, acl: Acl | None) -> PodSpecArgsDict:
     """Return the sidecars of a pod in the mesh as a pod of their own, with Envoy in the place of the application."""
     settings, sidecar = cluster.settings, cluster_mesh_sidecar(cluster, size.resources)
     containers: Any = sidecar.init_containers
@@ -133,17 +133,17 @@ def _pod(gateway: str, size: GatewayPods, cluster: Cluster, acl: Acl | None) -> 
             for name, _, secret in secrets
         ),
     ]
-    pod: Any = pod_spec(settings, cluster.naming.gateway(gateway), [envoy], volumes)
+    pod: Any = pod_spec(settings, gateway_name(cluster.naming, gateway), [envoy], volumes)
     if any(listener.port < 1024 for listener in settings.listeners_of(gateway)):
         pod["security_context"] = {**pod["security_context"], "sysctls": [FIRST_UNPRIVILEGED_PORT]}
     most = most_requests(size.resources or settings.envoy_resources)
     limits = {key: register[key] for key in ("image", "restart_policy", "working_dir", "resources", "security_context")}
-    limits |= {"name": "limits", "command": shell(_RAISE_LIMITS, str(most)), "volume_mounts": [run]}
+    limits |= {"name": "limits", "command": shell(SCRIPTS / "raise_limits.sh", str(most)), "volume_mounts": [run]}
     grace = size.drain_seconds + _STOP_SECONDS
     return pod | {"init_containers": [register, limits], "termination_grace_period_seconds": grace}
 
 
-def _definition(gateway: str, cluster: Cluster) -> dict[str, str]:
+def _definition(gateway: str, cluster: AddOnCluster) -> dict[str, str]:
     """Return the variables from which registrations.jq makes the gateway's registration."""
     address = cluster.settings.mesh_gateway_address
     kind = "api" if gateway in cluster.settings.api_gateways else gateway

@@ -4,12 +4,12 @@ from collections.abc import Iterator
 from itertools import chain
 from typing import Any, NamedTuple
 
+from consul_cluster.addons.gateways.gateway_entries import listener_name
+from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY
 from consul_cluster.consul.agent_config import MESH_PORT
-from consul_cluster.consul.gateway_entries import listener_name
 from consul_cluster.mesh.envoy import envoy_bootstrap
 from consul_cluster.mesh.tracing import gateway_sampling
 from consul_cluster.settings import Settings
-from consul_cluster.settings.gateway_settings import TERMINATING_GATEWAY
 
 STARTED_PATH = "/started"
 """The path at which Envoy answers with 200 if it has all ports and certificates of the settings."""
