@@ -64,8 +64,6 @@ SYNC = "sync"
 MESH_SYNC = "mesh-sync"
 """The role of the pods that keep the health of the mesh's instances, which have an ACL token like an agent."""
 
-RULES_SYNC = "rules-sync"
-"""The role of the pods that write the teams' config entries, which have an ACL token like an agent."""
 
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""

@@ -145,11 +145,6 @@ class Naming:
         return f"{self.name}-mesh-sync"
 
     @property
-    def rules_sync(self) -> str:
-        """Return the name of the Deployment that writes the teams' config entries, and of its ServiceAccount."""
-        return f"{self.name}-rules-sync"
-
-    @property
     def mesh_node_prefix(self) -> str:
         """Return the start of the names of the nodes with the mesh's instances. A Kubernetes node's name follows."""
         return f"{self.name}-mesh-"
@@ -203,7 +198,6 @@ class Naming:
             self.logout: settings.has_logins,
             self.sync: settings.syncs,
             self.mesh_sync: settings.mesh_namespaces,
-            self.rules_sync: settings.team_rules,
             self.tracing: settings.mesh_namespaces and settings.tracing,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]

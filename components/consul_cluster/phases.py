@@ -49,7 +49,6 @@ from consul_cluster.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
 from consul_cluster.mesh.mesh_sync import create_mesh_sync
 from consul_cluster.mesh.official_chart import create_chart_secret
-from consul_cluster.mesh.rules_sync import create_rules_sync
 from consul_cluster.mesh.tracing import create_tracing_check
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
@@ -255,7 +254,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     # Pods join the mesh only after their ports are closed and the mesh sync runs.
     mesh = create_mesh(cluster, opts)
     sync = create_mesh_sync(cluster, base.services, agents.files, acl, steps.next(healthy, *mesh))
-    create_rules_sync(cluster, agents.files, acl, steps.next(healthy, *mesh))
     closed = steps.next(healthy, *mesh, *sync)
     envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
     create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)

@@ -11,19 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.consul.team_rules import team_services
-from consul_cluster.identity import (
-    AGENT,
-    CLIENT,
-    HEALTH,
-    LOGOUT,
-    MESH_SYNC,
-    PEER_WATCH,
-    RULES_SYNC,
-    SERVER,
-    SNAPSHOT,
-    SYNC,
-)
+from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, MESH_SYNC, PEER_WATCH, SERVER, SNAPSHOT, SYNC
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -150,9 +138,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
         # It needs `mesh` to assign cluster IPs.
         yield Token(MESH_SYNC, agents, f'{own}{WRITE_SERVICES}mesh = "write"\n', mounted=True)
-    if settings.team_rules:
-        owned = (f'service "{name}" {{ policy = "write", intentions = "write" }}\n' for name in team_services(settings))
-        yield Token(RULES_SYNC, agents, 'service_prefix "" { policy = "deny" }\n' + "".join(owned), mounted=True)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

@@ -8,6 +8,7 @@ from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import VolumeArgsDict, VolumeMountArgsDict
 
 from consul_cluster.addons.gateways.gateway_entries import known_kinds
+from consul_cluster.addons.team_rules.team_services import team_environment
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
@@ -24,7 +25,6 @@ from consul_cluster.consul.acl_tokens import (
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
 from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
 from consul_cluster.consul.prepared_queries import QUERIES_FILE
-from consul_cluster.consul.team_rules import team_environment
 from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS

@@ -143,10 +143,6 @@ def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection
     yield sync, servers, tcp(HTTPS_PORT)
     yield sync, ANYBODY, KUBERNETES_API
     yield sync, mesh, tcp(STATUS_PORT)
-    if settings.team_rules:
-        rules_sync = with_labels(naming.workload_labels(naming.rules_sync))
-        yield rules_sync, servers, tcp(HTTPS_PORT)
-        yield rules_sync, ANYBODY, KUBERNETES_API
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:

@@ -3,7 +3,7 @@
 import json
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.consul.team_rules import RULES_LABEL, TEAM_KINDS
+from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
 from consul_cluster.operations.convert.chart_pods import MeshPod
 from consul_cluster.operations.convert.custom_resources import Rule
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome

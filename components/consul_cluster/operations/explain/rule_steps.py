@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from consul_cluster.consul.team_rules import RULES_LABEL
+from consul_cluster.addons.team_rules.team_services import RULES_LABEL, RULES_SYNC
 from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding
 from consul_cluster.operations.explain.service_steps import sync_obstacle
@@ -28,7 +28,7 @@ def _label(metadata: Json) -> tuple[str, str]:
 
 
 def _sync(server: Server, settings: Json, namespace: str) -> tuple[str, str]:
-    sync = f"deployment/{server.naming.rules_sync}"
+    sync = f"deployment/{server.naming.of(RULES_SYNC)}"
     obstacle = sync_obstacle(server, settings, namespace, sync, switch="teamRules", listed_in="meshNamespaces")
     return obstacle or (f"{sync} runs", "")
 
@@ -42,4 +42,4 @@ def _entries(server: Server, metadata: Json, event: Json) -> tuple[str, str]:
 
 
 def _read_log(server: Server) -> str:
-    return f"Read the sync's log: kubectl -n {server.naming.namespace} logs deployment/{server.naming.rules_sync}"
+    return f"Read the sync's log: kubectl -n {server.naming.namespace} logs deployment/{server.naming.of(RULES_SYNC)}"

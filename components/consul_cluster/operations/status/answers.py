@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
+from consul_cluster.addons.team_rules.team_services import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
@@ -147,7 +148,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    syncs = (naming.sync, naming.mesh_sync, naming.rules_sync)
+    syncs = (naming.sync, naming.mesh_sync, naming.of(RULES_SYNC))
     beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.peer_watch, *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)

@@ -7,6 +7,9 @@ from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS
 
+RULES_SYNC = "rules-sync"
+"""The role of the pods that write the teams' config entries."""
+
 RULES_LABEL = f"{PROJECT}/rules"
 """The label of these ConfigMaps."""
 

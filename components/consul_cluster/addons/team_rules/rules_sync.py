@@ -1,17 +1,11 @@
 """The pods that copy the teams' config entries from ConfigMaps to Consul: README.md beside this file."""
 
-import pulumi
-
-from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.addons.team_rules import SCRIPTS
+from consul_cluster.addons.team_rules.team_services import RULES_SELECTOR, RULES_SYNC, TEAM_KINDS, team_environment
 from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram, create_sync_pods
-from consul_cluster.cluster import Cluster
+from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram
 from consul_cluster.consul.mesh_entries import MARK
-from consul_cluster.consul.team_rules import RULES_SELECTOR, TEAM_KINDS, team_environment
-from consul_cluster.identity import RULES_SYNC
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import SCRIPTS
 from consul_cluster.settings import Settings
 
 _WATCH_SECONDS = 20
@@ -45,9 +39,3 @@ def rules_sync_program(settings: Settings) -> SyncProgram:
         NEW_PODS_FIRST,
         settings.mesh_namespaces,
     )
-
-
-def create_rules_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
-    """Create the Deployment, with `team_rules`. It may read ConfigMaps only in the namespaces of the mesh."""
-    if cluster.settings.team_rules:
-        create_sync_pods(cluster.naming.rules_sync, rules_sync_program(cluster.settings), cluster, files, acl, opts)
