@@ -5,6 +5,7 @@ from datetime import datetime
 
 import pulumi
 
+from consul_cluster.addons.mesh.official_chart import shared_namespace
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
@@ -16,8 +17,6 @@ from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import RENDER, provider_renders
 from consul_cluster.kubernetes.platform_checks import platform_problems
 from consul_cluster.live_cluster import LiveCluster
-from consul_cluster.mesh.official_chart import shared_namespace
-from consul_cluster.mesh.running_envoys import outdated_envoys
 from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import Settings, SettingsError
@@ -68,7 +67,7 @@ def check_live_cluster(settings: Settings, update: Update, live: LiveCluster, *,
     If the component `depends` on other resources, they may create what Kubernetes lacks. Then return it as warnings.
     """
     lacking = [*platform_problems(settings, update, live.platform)]
-    if problems := [*outdated_envoys(settings, update, live.old_envoys), *live.problems, *(() if depends else lacking)]:
+    if problems := [*live.problems, *(() if depends else lacking)]:
         raise SettingsError(problems)
     return [f"Unless a resource in depends_on changes this, {problem}" for problem in lacking]
 

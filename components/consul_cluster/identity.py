@@ -16,18 +16,6 @@ COMPONENT_LABEL = "app.kubernetes.io/component"
 AGENT = "consul"
 """The value of NAME_LABEL for agents, and the name of their container. Jobs use other values."""
 
-ENVOY = "consul-envoy"
-"""The name of Envoy's container in a pod of the mesh."""
-
-REDIRECT = "consul-redirect"
-"""The name of the init container of a pod with a transparent proxy."""
-
-OPEN_PORT_NAMES = [f"consul-open-{index}" for index in range(8)]
-"""The names of the container ports that the mesh's NetworkPolicy opens to everybody."""
-
-PORTS_LABEL = f"{PROJECT}/ports"
-CLOSED, OPEN = "closed", "open"
-"""The label that says whether a pod in the mesh has open ports, and its values."""
 
 HOSTNAME_LABEL = "kubernetes.io/hostname"
 ZONE_LABEL = "topology.kubernetes.io/zone"
@@ -36,8 +24,6 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 LOCAL_DISK_LABELS = {f"{PROJECT}/local-disk": "true"}
 """The labels of a node that has the directory `storagePath` for the servers' data."""
 
-MESH_LABELS = {f"{PROJECT}/mesh": "true"}
-"""The labels by which NetworkPolicies, the mesh sync and Prometheus find the pods of the mesh."""
 
 SERVER = "server"
 CLIENT = "client"
@@ -60,9 +46,6 @@ PEER_WATCH = "peer-watch"
 
 SYNC = "sync"
 """The role of the pod that registers Services and external services, which has an ACL token like an agent."""
-
-MESH_SYNC = "mesh-sync"
-"""The role of the pods that keep the health of the mesh's instances, which have an ACL token like an agent."""
 
 
 DNS_NAMESPACE = "kube-system"

@@ -11,22 +11,20 @@ from typing import TypeVar
 
 import pulumi
 
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
+from consul_cluster.addons.mesh.intention_warnings import annotated_services, unknown_mentions
+from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.contribution import WARNING_SECONDS, Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
-from consul_cluster.mesh.intention_warnings import annotated_services, unknown_mentions
-from consul_cluster.mesh.running_envoys import needs_newer_envoy, pods_with_old_envoy
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 
 _WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
 
-# The same if the update needs new volumes or APIs, and if it upgrades Consul under running Envoys.
+# How long to wait for an answer if the update needs new volumes or APIs.
 _PLATFORM_SECONDS = 15
-_UPGRADE_SECONDS = 60
 
 _MOST_PROCESSES = 8
 
@@ -43,8 +41,6 @@ class LiveCluster:
     """What the add-ons conclude from the answers to their questions."""
     annotated_services: Collection[str] | KubectlError = ()
     """Services of annotated pods and workloads."""
-    old_envoys: Sequence[str] | KubectlError = ()
-    """The pods whose Envoy is too old for the Consul to which this update upgrades."""
 
 
 def read_live_cluster(
@@ -60,10 +56,9 @@ def read_live_cluster(
     }
     # Pods in other namespaces can log in only for a name that a setting lists.
     namespaces = settings.login_namespaces if wanted else ()
-    upgrades = needs_newer_envoy(settings, update)
     listed = [question for inquiry in added.inquiries for question in inquiry.questions]
     questions = [question for index, question in enumerate(listed) if question not in listed[:index]]
-    kubectl = _kubectl(opts, max([_UPGRADE_SECONDS if upgrades else seconds, *(each.seconds for each in questions)]))
+    kubectl = _kubectl(opts, max([seconds, *(each.seconds for each in questions)]))
 
     def ask(seconds: float, question: Callable[[Kubectl], T]) -> Future[T | KubectlError]:
         return pool.submit(_asked, kubectl, seconds, question)
@@ -74,7 +69,6 @@ def read_live_cluster(
         ingress = ask(seconds, _ingress_classes) if settings.ingress_enabled else None
         lacking = ask(seconds, partial(_missing_apis, apis)) if apis else None
         searches = [ask(WARNING_SECONDS, partial(_annotated_services, each)) for each in namespaces]
-        envoys = ask(_UPGRADE_SECONDS, partial(_old_envoys, naming, settings, update)) if upgrades else None
         answers = [ask(each.seconds or seconds, partial(each.ask, *each.arguments)) for each in questions]
     findings = [
         finding
@@ -88,7 +82,6 @@ def read_live_cluster(
         [each for each in findings if isinstance(each, Problem)],
         [each for each in findings if isinstance(each, str)],
         _merged([search.result() for search in searches], wanted),
-        envoys.result() if envoys else (),
     )
 
 
@@ -145,9 +138,3 @@ def _merged(answers: Sequence[set[str] | KubectlError], wanted: set[str]) -> Col
     found = {service for answer in answers if not isinstance(answer, KubectlError) for service in answer}
     errors = [answer for answer in answers if isinstance(answer, KubectlError)]
     return errors[0] if errors and not wanted <= found else found
-
-
-def _old_envoys(naming: Naming, settings: Settings, update: Update, kubectl: Kubectl) -> tuple[str, ...]:
-    check_uid(kubectl.get(naming.namespace, "statefulset", naming.name), update.servers_uid)
-    lists = (kubectl.get(namespace, "pods") for namespace in settings.envoy_namespaces)
-    return tuple(pods_with_old_envoy((pod for listed in lists for pod in listed["items"]), settings.image))

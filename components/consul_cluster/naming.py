@@ -140,26 +140,6 @@ class Naming:
         return f"{self.name}-sync"
 
     @property
-    def mesh_sync(self) -> str:
-        """Return the name of the Deployment that keeps the health of the mesh's instances, and of its account."""
-        return f"{self.name}-mesh-sync"
-
-    @property
-    def mesh_node_prefix(self) -> str:
-        """Return the start of the names of the nodes with the mesh's instances. A Kubernetes node's name follows."""
-        return f"{self.name}-mesh-"
-
-    @property
-    def xds_service(self) -> str:
-        """Return the name of the Service that leads Envoys to the servers that are ready."""
-        return f"{self.name}-xds"
-
-    @property
-    def tracing(self) -> str:
-        """Return the name of the Job in which Envoy checks the tracing, and of its ServiceAccount."""
-        return f"{self.name}-tracing"
-
-    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -197,8 +177,6 @@ class Naming:
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
             self.sync: settings.syncs,
-            self.mesh_sync: settings.mesh_namespaces,
-            self.tracing: settings.mesh_namespaces and settings.tracing,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 

@@ -37,7 +37,7 @@ class Parts:
     """The parts of a declared cluster, from which the outputs are computed.
 
     `tokens` are the secret IDs of the declared ACL tokens by token name, or None without ACLs. `routed` is whether the
-    declared Ingress exists, if there is one.
+    declared Ingress exists, if there is one. `stanzas` are those that add-ons give to all agents.
     """
 
     cluster: Cluster
@@ -49,6 +49,7 @@ class Parts:
     tokens: pulumi.Output[dict[str, str]] | None
     evidence: Evidence
     routed: pulumi.Output[bool]
+    stanzas: Mapping[str, Any]
 
     def server_expiry(self) -> pulumi.Output[str]:
         """Return when the servers' certificate expires, or an empty string if cert-manager renews it."""
@@ -76,7 +77,7 @@ class Parts:
 
         def files(key: str, tokens: dict[str, str]) -> dict[str, str]:
             return {
-                agent: render(outside_config(settings, agent, key, tokens.get(outside_token(agent))))
+                agent: render(outside_config(settings, agent, key, tokens.get(outside_token(agent)), self.stanzas))
                 for agent in settings.outside_agents
             }
 

@@ -7,6 +7,7 @@ import pulumi
 from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 
+from consul_cluster.addons.mesh.official_chart import create_chart_secret
 from consul_cluster.agents.agent_files import (
     AgentFiles,
     create_agent_config,
@@ -45,11 +46,6 @@ from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
-from consul_cluster.mesh.envoy import cluster_mesh_sidecar
-from consul_cluster.mesh.mesh_objects import create_mesh, scrape_annotations
-from consul_cluster.mesh.mesh_sync import create_mesh_sync
-from consul_cluster.mesh.official_chart import create_chart_secret
-from consul_cluster.mesh.tracing import create_tracing_check
 from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import create_network_policies
@@ -178,13 +174,13 @@ def lay_foundation(
 
 
 def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
-    """Run the pre-flight check, and let Envoy check the tracing before Consul gets it."""
+    """Run the pre-flight check. Later steps also wait for `others`, the checks of add-ons."""
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
     guard = ServersGuard(cluster.naming.name, volumes, watch_seconds(cluster.settings), base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(job, *others, *create_tracing_check(cluster, steps.next()))
+    steps.done(job, *others)
     return Checked(job, guard, failure, steps.next())
 
 
@@ -248,25 +244,31 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
     tokens = acl.current_secret_ids() if acl else None
     issued = known_after(agents.acl_jobs, tokens) if tokens is not None else None
-    create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, opts)
+    create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, base.added.alerts, opts)
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
-    # Pods join the mesh only after their ports are closed and the mesh sync runs.
-    mesh = create_mesh(cluster, opts)
-    sync = create_mesh_sync(cluster, base.services, agents.files, acl, steps.next(healthy, *mesh))
-    closed = steps.next(healthy, *mesh, *sync)
-    envoy = cluster_mesh_sidecar(cluster) if cluster.settings.mesh_namespaces else None
-    create_registration(cluster, authority, base.services, envoy, scrape_annotations(cluster.settings), opts, closed)
+    if not cluster.settings.mesh_namespaces:
+        create_registration(cluster, authority, base.services, None, opts, steps.next(healthy))
     create_cluster_dns(cluster, base.services, steps.next(healthy))
     create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
     create_sync(cluster, agents.files, acl, steps.next(healthy))
     create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
-    steps.done(*mesh, *sync)
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
     routed = has_host(ingress, cluster.settings.ingress_host)
     keys, services = base.keys, base.services
-    return Parts(cluster, keys, authority, base.certificates, agents.files, services, tokens, agents.evidence, routed)
+    return Parts(
+        cluster,
+        keys,
+        authority,
+        base.certificates,
+        agents.files,
+        services,
+        tokens,
+        agents.evidence,
+        routed,
+        base.added.agent_config,
+    )
 
 
 def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> HealthyCore:

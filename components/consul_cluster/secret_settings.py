@@ -1,7 +1,6 @@
 """Keep settings secret that are secrets in the stack's configuration: in the state, in previews and in outputs."""
 
 from collections.abc import Iterator, Sequence
-from dataclasses import asdict
 from typing import Any, Literal, cast, get_origin
 
 import pulumi
@@ -64,8 +63,7 @@ def _texts(settings: Settings, derived: Sequence[Any]) -> set[str]:
     if not (secrets := settings.secrets):
         return set()
     public = {settings.namespace}
-    # Envoy's bootstrap has the values of these JSON texts, not the texts.
-    found = {*_strings(asdict(settings.tracing) if "configEntries" in secrets else None), *_strings([*derived])}
+    found = {*_strings([*derived])}
     for entry in Settings.entries():
         if get_origin(Settings.model_fields[entry.name].annotation) is Literal:
             continue

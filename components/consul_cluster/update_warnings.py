@@ -5,19 +5,18 @@ from datetime import datetime, timedelta
 
 import pulumi
 
+from consul_cluster.addons.mesh.intention_warnings import unknown_service_warnings
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
 from consul_cluster.consul.name_owners import external_names, name_owners
-from consul_cluster.consul_versions import dotted, oldest_envoy, unmaintained_warning
+from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import provider_without_upsert
 from consul_cluster.identity import PROJECT
 from consul_cluster.live_cluster import LiveCluster
-from consul_cluster.mesh.intention_warnings import unknown_service_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
-from consul_cluster.settings.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
 
 
@@ -34,30 +33,17 @@ def warnings(
         )
     if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
         yield warning
-    if settings.would_expose_keys and not settings.closes_connect_api:
-        yield (
-            f"{PROJECT}:connectNativeApi: with `open`, callers without a token can read the mesh's private keys: "
-            "docs/explanation/security.md, Advisories"
-        )
     yield from expiring_cas(given, now + timedelta(hours=settings.certificate_renewal_hours))
     if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
         yield (
             f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
             f"an alert about their age would fire. Set {hours + 1} or more"
         )
-    if update.left_mesh:
-        yield (
-            f"{PROJECT}:meshNamespaces loses {', '.join(update.left_mesh)}: the ports of pods in the mesh open there, "
-            "and the mesh sends them no calls. If there still are such pods, see "
-            "docs/how-to/addons/mesh.md, Leave the mesh"
-        )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"
     if update.starts_over:
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(naming, settings)
-    for key in (key for key in IGNORED_KEYS if key in settings.proxy_config and settings.mesh_namespaces):
-        yield f"{PROJECT}:configEntries: the stack's Envoys ignore {key} in proxy-defaults. {IGNORED_KEYS[key]}"
 
 
 def provider_warnings(opts: pulumi.ResourceOptions) -> Iterator[str]:
@@ -80,6 +66,3 @@ def live_warnings(settings: Settings, live: LiveCluster) -> Iterator[str]:
                 f"{PROJECT}:externalServices.{name}: pods use this name too, and Kubernetes will refuse new ones. "
                 f"Choose another name. If they are one service, add NAMESPACE/{name} to serviceLogins"
             )
-    if isinstance(live.old_envoys, KubectlError):
-        needed = dotted(oldest_envoy(settings.image))
-        yield f"Cannot check that all pods in the mesh have Envoy {needed} or later: {live.old_envoys}"

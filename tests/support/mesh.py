@@ -9,7 +9,7 @@ from typing import Any
 
 import yaml
 
-from consul_cluster.monitoring.alerts import ENVOY_REFUSALS
+from consul_cluster.addons.mesh.names import ENVOY_REFUSALS
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, pod, restricted_namespace, running

@@ -4,7 +4,7 @@ import json
 import subprocess
 from typing import Any
 
-from consul_cluster.mesh.envoy import join_command
+from consul_cluster.addons.mesh.envoy import join_command
 from tests.support.image import image_command
 
 POD = {"POD_NAME": "a", "POD_UID": "1", "POD_NAMESPACE": "shop", "POD_IP": "10.0.0.1", "NODE": "consul-mesh-n"}

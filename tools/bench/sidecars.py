@@ -10,7 +10,7 @@ from typing import Any
 
 from rich.console import Console
 
-from consul_cluster.identity import ENVOY
+from consul_cluster.addons.mesh.names import ENVOY
 from tests.support.applications import account, application
 from tests.support.consul import Consul
 from tests.support.mesh import prepare, with_mesh

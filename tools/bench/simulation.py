@@ -9,6 +9,7 @@ from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any
 
+from consul_cluster.addons.mesh.names import NODE_PREFIX
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application
@@ -64,7 +65,7 @@ def simulation(cluster: LocalKubernetes, consul: Consul, mesh: Consul) -> Genera
 def _registrations(number: int, naming: Naming, mesh: Consul) -> str:
     """Return what the sidecar's own programs make of a pod of this service."""
     upstreams = ",".join(f"service-{(number + step) % _SERVICES}:{9000 + step}" for step in range(1, _UPSTREAMS + 1))
-    pod = {"POD_NAME": "@POD@", "POD_UID": "@UID@", "POD_IP": "@IP@", "NODE": f"{naming.mesh_node_prefix}@NODE@"}
+    pod = {"POD_NAME": "@POD@", "POD_UID": "@UID@", "POD_IP": "@IP@", "NODE": f"{naming.of(NODE_PREFIX)}@NODE@"}
     made = registrations(**pod, POD_NAMESPACE=mesh.namespace, SERVICE=f"service-{number}", MESH=upstreams)
     return "\n".join(map(json.dumps, made))
 

@@ -7,6 +7,7 @@ from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.gateways.add_on import Gateways
+from consul_cluster.addons.mesh.add_on import Mesh
 from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
@@ -18,6 +19,7 @@ from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     # ADD
+    Mesh,
     TeamRules,
     Gateways,
 )

@@ -6,6 +6,7 @@ They use the variables of annotation_rules.py, and only functions of Kubernetes 
 import re
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, STATUS_PORT
 from consul_cluster.catalog.annotation_rules import (
     ENVOY_RESOURCES,
     MESH,
@@ -28,8 +29,7 @@ from consul_cluster.catalog.cel import (
     rule,
     variable,
 )
-from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT, ENVOY
+from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 

@@ -1,8 +1,9 @@
 """The objects with which other projects register: a ConfigMap for sidecars, and admission policies."""
 
 import asyncio
+from collections.abc import Mapping
 from functools import partial
-from typing import Any
+from typing import Any, NamedTuple
 
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap
@@ -27,19 +28,25 @@ from consul_cluster.trust.authority import Authority
 _IN_EFFECT_SECONDS = 3
 
 
+class MeshPods(NamedTuple):
+    """What a pod in the mesh gets: sidecars, annotations, and more keys of the ConfigMap that its sidecar reads."""
+
+    sidecar: Sidecar
+    annotations: dict[str, str]
+    config: Mapping[str, pulumi.Input[str]]
+
+
 def create_registration(
     cluster: Cluster,
     authority: Authority,
     services: Services,
-    meshed: Sidecar | None,
-    annotations: dict[str, str],
+    mesh: MeshPods | None,
     opts: pulumi.ResourceOptions,
     after_health: pulumi.ResourceOptions,
 ) -> None:
     """Create what sidecars read, if pods may log in or register. With `register_pods`, also create the policies.
 
-    A pod in the mesh gets the sidecars `meshed`, and the `annotations`. A preview raises RunError if Kubernetes has no
-    such policies.
+    A preview raises RunError if Kubernetes has no such policies.
     """
     naming, settings = cluster.naming, cluster.settings
     if not settings.register_pods and not settings.service_logins:
@@ -52,8 +59,8 @@ def create_registration(
         registration_resources=settings.registration_resources,
     )
     in_mesh = settings.mesh_namespaces
-    patches = {"patch": workload_patch(sidecar)} | ({"mesh-patch": workload_patch(meshed)} if meshed else {})
-    _create_config(cluster, authority, services, patches, opts)
+    others = {"mesh-patch": workload_patch(mesh.sidecar), **mesh.config} if mesh else {}
+    _create_config(cluster, authority, services, {"patch": workload_patch(sidecar), **others}, opts)
     role = _create_role(cluster, opts)
     if not settings.register_pods:
         return
@@ -68,8 +75,8 @@ def create_registration(
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.registration, after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
-    if meshed:
-        _create_policy(cluster, "mesh", mesh_spec(in_mesh, meshed, annotations, domain), None, last)
+    if mesh:
+        _create_policy(cluster, "mesh", mesh_spec(in_mesh, mesh.sidecar, mesh.annotations, domain), None, last)
     if pulumi.runtime.is_dry_run():
         known = pulumi.Output.all(mutating, denying, role)
         known.apply(lambda metadata: _check_api(settings, MUTATING_POLICIES, *metadata))
@@ -109,17 +116,19 @@ def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:
 
 
 def _create_config(
-    cluster: Cluster, authority: Authority, services: Services, patches: dict[str, str], opts: pulumi.ResourceOptions
+    cluster: Cluster,
+    authority: Authority,
+    services: Services,
+    others: Mapping[str, pulumi.Input[str]],
+    opts: pulumi.ResourceOptions,
 ) -> None:
     """Create the ConfigMap with what may change while a sidecar runs, and with the sidecars as patches of workloads."""
     addresses = [service.spec.cluster_ip for service in services.by_client.values() or [services.client_api]]
     data = {
         CA_CERTIFICATE: authority.chains,
         "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
-        **patches,
+        **others,
     }
-    if services.xds:
-        data |= {"servers": services.xds.spec.cluster_ip.apply(str), "datacenter": cluster.settings.datacenter}
     name = cluster.naming.registration
     ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)
 

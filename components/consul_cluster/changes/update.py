@@ -68,8 +68,6 @@ class Update:
     """The addresses that the last update told the agents to advertise, by the agent's name."""
     load_balanced: Mapping[str, str] = field(default_factory=dict[str, str])
     """The addresses of load balancers that servers may advertise, by the server's name."""
-    left_mesh: tuple[str, ...] = ()
-    """The namespaces that this update takes out of `mesh_namespaces`."""
     servers_uid: str = ""
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     running_servers: int = 0
@@ -169,7 +167,6 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
             "namespaces": namespaces,
             "interruptions": int(before.get("interruptions", 0)) + unfinished,
             "outsideAgents": [*settings.outside_agents],
-            **({"meshNamespaces": [*settings.mesh_namespaces]} if settings.mesh_namespaces else {}),
             # The policies accept servers without protection only while a cluster starts over.
             **({"startsOver": True} if starts_over else {}),
         },
@@ -186,7 +183,6 @@ def update_of(name: str, settings: Settings, state: State, *, adopts: bool = Fal
         # An update creates this ConfigMap before servers move to the load balancers, and deletes it after all have
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
-        left_mesh=tuple(each for each in before.get("meshNamespaces", ()) if each not in settings.mesh_namespaces),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),

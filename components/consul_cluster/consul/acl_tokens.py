@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, MESH_SYNC, PEER_WATCH, SERVER, SNAPSHOT, SYNC
+from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT, SYNC
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -134,10 +134,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.syncs:
         own = f'node "{naming.sync}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
         yield Token(SYNC, agents, f"node_prefix {READ}{own}{WRITE_SERVICES}", mounted=True)
-    if settings.mesh_namespaces:
-        own = f'node_prefix "{naming.mesh_node_prefix}" {{ policy = "write" }}\n'
-        # It needs `mesh` to assign cluster IPs.
-        yield Token(MESH_SYNC, agents, f'{own}{WRITE_SERVICES}mesh = "write"\n', mounted=True)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

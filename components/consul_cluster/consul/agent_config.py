@@ -21,12 +21,6 @@ DNS_PORT = 8600
 SERVER_RPC_PORT = 8300
 SERF_LAN_PORT = 8301
 
-MESH_PORT = 20000
-"""The port at which Envoy takes the calls of other Envoys."""
-STATUS_PORT = 20001
-"""The port at which Envoy serves its metrics and the application's health."""
-OUTBOUND_PORT = 15001
-"""The port on the loopback at which a transparent proxy accepts the pod's calls. It is Consul's default."""
 
 # The ports at which agents serve the certificates in their Secrets.
 CLIENT_TLS_PORTS = (HTTPS_PORT, GRPC_TLS_PORT)
@@ -39,14 +33,11 @@ MAX_CONNECTIONS = 200
 # The first versions that know a key. An unknown key stops an agent.
 _LIMITS_GRPC_CONNECTIONS = (2, 0, 3)
 _LIMITS_BODIES = (2, 1)
-_XDS_BALANCING_SWITCH = (1, 21, 1)
 
 # From 2.0.4 on, a server also closes an RPC stream that is idle for so long, and the next call of its client fails:
 # https://github.com/hashicorp/consul/issues/23923
 _RPC_HANDSHAKE_SECONDS = 30
 
-# The routes for Connect-native programs: docs/explanation/security.md, Advisories.
-_CONNECT_API = "/v1/agent/connect/"
 
 # How long servers may have no leader before a script assumes that no majority is left to elect one. With the multiplier
 # 1, Consul's time-outs of heartbeats and of elections are 1 s. Raft waits one to two times as long for each
@@ -207,16 +198,6 @@ def default_config(settings: Settings) -> dict[str, Any]:
     }
 
 
-def default_server_config(settings: Settings) -> dict[str, Any]:
-    """Return the keys of servers alone for which the cluster's owner may set other values.
-
-    With Consul's load balancing, the other servers would refuse the Envoys of a lost server until gossip finds it dead.
-    """
-    if settings.mesh_namespaces and tag_version(settings.image) >= _XDS_BALANCING_SWITCH:
-        return {"performance": {"enable_xds_load_balancing": False}}
-    return {}
-
-
 def default_client_config() -> dict[str, Any]:
     """Return the keys of clients alone for which the cluster's owner may set other values.
 
@@ -234,11 +215,6 @@ def size_limits(settings: Settings) -> dict[str, int]:
     """
     size = int(quantity(settings.max_value_size))
     return {"kv_max_value_size": size, "txn_max_req_len": 2 * size} if size > DEFAULT_VALUE_BYTES else {}
-
-
-def closed_routes(settings: Settings) -> dict[str, Any]:
-    """Return the stanza with the routes of the API that an agent refuses; nothing if there are none."""
-    return {"http_config": {"block_endpoints": [_CONNECT_API]}} if settings.closes_connect_api else {}
 
 
 # Consul's keys for metrics_sinks.
@@ -274,7 +250,6 @@ def _agent_config(settings: Settings, retry_join: str) -> dict[str, Any]:
         "enable_script_checks": False,
         "enable_local_script_checks": False,
         "limits": {"https_handshake_timeout": "5s", **size_limits(settings)},
-        **closed_routes(settings),
         "telemetry": {"prometheus_retention_time": METRICS_RETENTION, "disable_hostname": True, **sinks},
         **({"log_json": True} if settings.log_json else {}),
         **({"recursors": [*settings.recursors]} if settings.recursors else {}),

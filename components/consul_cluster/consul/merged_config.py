@@ -12,7 +12,6 @@ from consul_cluster.consul.agent_config import (
     client_config,
     default_client_config,
     default_config,
-    default_server_config,
     server_config,
     size_limits,
 )
@@ -52,7 +51,7 @@ def agent_configs(
     Add-ons give `stanzas` to all agents, and `server_defaults` to the servers.
     """
     servers, defaults = naming.host(naming.name), default_config(settings) | {**stanzas}
-    server_defaults = defaults | default_server_config(settings) | {**server_defaults}
+    server_defaults = defaults | {**server_defaults}
     client_defaults = defaults | default_client_config()
     return {
         SERVER_FILE: _merged(_merged(server_defaults, server_config(settings, servers)), settings.server_config),

@@ -1,10 +1,10 @@
 """Agents outside Kubernetes: their configuration files, and the names that they may have. Pure."""
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from consul_cluster.consul.acl_tokens import acl_stanza
-from consul_cluster.consul.agent_config import closed_routes, size_limits, tls_stanza
+from consul_cluster.consul.agent_config import size_limits, tls_stanza
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 
@@ -13,8 +13,13 @@ _DATA_DIR = "/opt/consul"
 _CA_FILE = "/etc/consul.d/ca.pem"
 
 
-def outside_config(settings: Settings, agent: str, gossip_key: str, token: str | None) -> dict[str, Any]:
-    """Return the configuration file of an agent in `outside_agents`; `token` is its ACL token, if there are ACLs."""
+def outside_config(
+    settings: Settings, agent: str, gossip_key: str, token: str | None, stanzas: Mapping[str, Any]
+) -> dict[str, Any]:
+    """Return the configuration file of an agent in `outside_agents`; `token` is its ACL token, if there are ACLs.
+
+    `stanzas` are those that add-ons give to all agents.
+    """
     config: dict[str, Any] = {
         "node_name": agent,
         "advertise_addr": settings.outside_agents[agent],
@@ -27,7 +32,7 @@ def outside_config(settings: Settings, agent: str, gossip_key: str, token: str |
         # The servers issue the certificate for its calls.
         "auto_encrypt": {"tls": True},
         "tls": tls_stanza(_CA_FILE),
-        **closed_routes(settings),
+        **stanzas,
     }
     if limits := size_limits(settings):
         config["limits"] = limits

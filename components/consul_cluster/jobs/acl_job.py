@@ -99,7 +99,6 @@ def create_acl_job(
         "apply_entries.sh",
         "apply_peers.sh",
         *([] if settings.syncs else ["remove_synced.sh"]),
-        *([] if settings.mesh_namespaces else ["remove_mesh.sh"]),
     ]
     secrets = {"tokens": acl.job}
     if settings.has_logins:

@@ -14,16 +14,6 @@ SELECTOR_WAIVER = {
 }
 """The annotations of a Service that selects one pod of a StatefulSet."""
 
-MESH_POLICY_WAIVER = {
-    "kube-score/ignore": "networkpolicy-targets-pod",
-    "reason.kube-score/networkpolicy-targets-pod": "the pods of the mesh belong to other projects",
-}
-"""The annotations of the NetworkPolicy in a namespace of the mesh."""
-
-MESH_SERVICE_WAIVER = SELECTOR_WAIVER | {
-    "reason.kube-score/service-targets-pod": "the pods of the mesh belong to other projects"
-}
-"""The annotations of the Service in a namespace of the mesh."""
 
 TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernetes' API"}
 """The annotations for a pod that mounts the token of its ServiceAccount."""
@@ -34,15 +24,6 @@ LIVENESS_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}"}
 
 PROBE_WAIVER = LIVENESS_WAIVER | {"checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 """The annotations for a pod without probes that runs for good."""
-
-
-def gateway_waivers(settings: Settings) -> dict[str, str]:
-    """Return the annotations for a gateway's Deployment."""
-    common, check = waivers(settings), "container-ephemeral-storage-request-and-limit"
-    return common | {
-        "kube-score/ignore": f"{common['kube-score/ignore']},{check}",
-        f"reason.kube-score/{check}": "its containers can write only to a volume in memory",
-    }
 
 
 def waivers(settings: Settings) -> dict[str, str]:

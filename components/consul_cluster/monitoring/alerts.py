@@ -4,13 +4,14 @@ The rules use the metrics of Consul 1.22, and the labels `namespace` and `pod`, 
 the usual pod relabelling set.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.consul.name_owners import MERGED_LOOKUP
 from consul_cluster.identity import DAEMON_SET
+from consul_cluster.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
 from consul_cluster.naming import Naming
 from consul_cluster.quorum import tolerated_losses
 from consul_cluster.settings import Settings, quantity
@@ -28,31 +29,29 @@ _MESH_CA_HOURS = 28 * 24
 FULL_DISK_PERCENT = 80
 """The use of a server's disk from which on it needs attention. A server whose disk is full accepts no writes."""
 
-ENVOY_REFUSALS = "envoy_[a-z_]+_update_rejected"
-"""The pattern of the metrics that count what an Envoy has refused, such as listeners, clusters and routes."""
 
-_DOCS = "https://developer.hashicorp.com/consul"
-
-
-def alert_rules(naming: Naming, settings: Settings, ca_expiry: str) -> dict[str, Any]:
+def alert_rules(
+    naming: Naming, settings: Settings, ca_expiry: str, others: Sequence[Mapping[str, Any]]
+) -> dict[str, Any]:
     """Return the group of alerting rules for a cluster whose CA certificate expires at `ca_expiry`, in RFC 3339.
 
+    `others` are the rules of other add-ons.
     https://prometheus.io/docs/prometheus/latest/configuration/alerting_rules/
     """
-    alerts = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
+    alerts: list[Mapping[str, Any]] = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
     alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings)]
     alerts += _snapshot_alerts(naming, settings)
     alerts += (_peer_alert(naming, peer) for peer in settings.peers)
     alerts += [_merged_name_alert(naming)] if settings.syncs else []
-    alerts += _mesh_alerts(naming, settings)
+    alerts += others
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 
 def _quorum_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
-    servers, pods = settings.server_replicas, _selector(naming, naming.name)
+    servers, pods = settings.server_replicas, pod_matchers(naming, naming.name)
     state = f"`kubectl -n {naming.namespace} exec {naming.name}-0 -- consul operator autopilot state`"
-    yield _alert(
+    yield alert_rule(
         naming,
         "ConsulNoLeader",
         # Default to 0: a server that starts without a leader cannot resolve tokens, so its scrapes fail.
@@ -70,7 +69,7 @@ def _quorum_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any
     # Compare autopilot's failure tolerance with that of the declared servers instead; a missing voter makes it smaller.
     # Use every server's metric: with the leader's alone, an election would restart the alert's `for` period.
     tolerance = f"min(consul_autopilot_failure_tolerance{{{pods}}})"
-    yield _alert(
+    yield alert_rule(
         naming,
         "ConsulServerNotVoting",
         f"{tolerance} < {tolerated_losses(servers)}",
@@ -80,7 +79,7 @@ def _quorum_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any
         action=f"See who votes and who is healthy: {state}. Then look at that server's log and its node.",
         page="commands/operator/autopilot",
     )
-    yield _alert(
+    yield alert_rule(
         naming,
         "ConsulQuorumWithoutMargin",
         f"{tolerance} == 0",
@@ -97,11 +96,11 @@ def _down_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
     roles = (("Server", naming.name, settings.server_replicas), ("Client", naming.clients, settings.stateful_clients))
     for role, pods, declared in roles:
         if declared:
-            yield _alert(
+            yield alert_rule(
                 naming,
                 f"Consul{role}Down",
                 # Count pods: a missing pod has no series, and a pod that several jobs scrape has several.
-                f"(count(count by (pod) (up{{{_selector(naming, pods)}}} == 1)) or vector(0)) < {declared}",
+                f"(count(count by (pod) (up{{{pod_matchers(naming, pods)}}} == 1)) or vector(0)) < {declared}",
                 minutes=10,
                 severity="warning",
                 summary=f"{{{{ $value }}}} of {declared} {role.lower()}s answer Prometheus",
@@ -112,7 +111,7 @@ def _down_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
 
 
 def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> Iterator[dict[str, Any]]:
-    servers, clients = _selector(naming, naming.name), _selector(naming, naming.clients)
+    servers, clients = pod_matchers(naming, naming.name), pod_matchers(naming, naming.clients)
     renewal = settings.certificate_renewal_hours * _HOUR_SECONDS
     renew = "Run `pulumi up`, which renews the certificates of servers and clients. No agent restarts."
     renew_ca = "Run `pulumi up`, which renews it."
@@ -124,7 +123,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             renew_ca += " Then run `consul-cluster rotate certificates STACK`."
     ends = "ends in {{ $value | humanizeDuration }}"
     for severity, seconds in (("warning", renewal), ("critical", renewal // 4)):
-        yield _alert(
+        yield alert_rule(
             naming,
             "ConsulCertificateExpiring",
             # cert-manager renews when `renewal` is left. If only half of it is left, the renewal has failed.
@@ -136,7 +135,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             page="docs/reference/agent/configuration-file/tls",
         )
         # No metric reports when the CA certificate expires.
-        yield _alert(
+        yield alert_rule(
             naming,
             "ConsulCAExpiring",
             f"vector({int(ca_expiry.timestamp())}) - time() < {seconds}",
@@ -147,7 +146,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             page="docs/reference/agent/configuration-file/tls",
         )
     if _has_clients(settings):
-        yield _alert(
+        yield alert_rule(
             naming,
             "ConsulClientCertificateNotRenewed",
             f"consul_agent_tls_cert_expiry{{{clients}}} < {_CLIENT_CERTIFICATE_HOURS * _HOUR_SECONDS}",
@@ -157,7 +156,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             action=f"Look at `kubectl -n {naming.namespace} logs {{{{ $labels.pod }}}}`; a new pod asks anew.",
             page="docs/reference/agent/configuration-file/encryption",
         )
-    yield _alert(
+    yield alert_rule(
         naming,
         "ConsulMeshCAExpiring",
         f"min(consul_mesh_active_root_ca_expiry{{{servers}}}) < {_MESH_CA_HOURS * _HOUR_SECONDS}",
@@ -174,7 +173,7 @@ def _disk_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
     claims = f'{{namespace="{naming.namespace}", persistentvolumeclaim=~"data-.*{naming.name}-[0-9]+"}}'
     free = f"kubelet_volume_stats_available_bytes{claims} / kubelet_volume_stats_capacity_bytes{claims}"
     enlarge = "Set a larger storageSize and run `pulumi up`."
-    return _alert(
+    return alert_rule(
         naming,
         "ConsulDiskFillingUp",
         f"1 - {free} >= {FULL_DISK_PERCENT / 100}",
@@ -193,8 +192,8 @@ def _memory_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any
     )
     for role, pods, resources, action in roles:
         if (limit := resources.limits.memory) and (role == "Server" or _has_clients(settings)):
-            need = " + ".join(f"{metric}{{{_selector(naming, pods)}}}" for metric in NEED_METRICS)
-            yield _alert(
+            need = " + ".join(f"{metric}{{{pod_matchers(naming, pods)}}}" for metric in NEED_METRICS)
+            yield alert_rule(
                 naming,
                 f"Consul{role}MemoryHigh",
                 f"max by (pod) ({need}) / {int(quantity(limit))} >= {HIGH_NEED_PERCENT / 100}",
@@ -212,7 +211,7 @@ def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, A
     both = f'{{namespace="{naming.namespace}", cronjob=~"{naming.snapshot}|{naming.snapshot_test}"}}'
     # Metrics of kube-state-metrics: https://github.com/kubernetes/kube-state-metrics/blob/main/docs/metrics/workload/cronjob-metrics.md
     success = f"kube_cronjob_status_last_successful_time{both} or kube_cronjob_created{both}"
-    yield _alert(
+    yield alert_rule(
         naming,
         "ConsulSnapshotTooOld",
         f"time() - min({success}) > {settings.snapshot_max_age_hours * _HOUR_SECONDS}",
@@ -225,28 +224,11 @@ def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, A
     )
 
 
-def _mesh_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
-    if not settings.mesh_namespaces:
-        return
-    refusals = f'{{__name__=~"{ENVOY_REFUSALS}", namespace=~"{"|".join(settings.envoy_namespaces)}"}}'
-    yield _alert(
-        naming,
-        "ConsulEnvoyRefusedConfiguration",
-        f"count by (pod) ({refusals} > 0)",
-        minutes=5,
-        severity="warning",
-        summary="the Envoy of the pod {{ $labels.pod }} has refused a configuration, and may use old intentions",
-        action="Look for `rejected` in the log of the pod's container consul-envoy. Correct configEntries or "
-        "envoyImage, and replace the pod.",
-        page="docs/reference/proxy/envoy",
-    )
-
-
 def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
-    servers = _selector(naming, naming.name)
+    servers = pod_matchers(naming, naming.name)
     # jobs/scripts/watch_peers.sh makes these lookups. Consul's own metric is wrong: docs/adr/0042-peering.md.
-    lookups = _lookups(naming, f"peer_{peer}_is_connected")
-    rule = _alert(
+    lookups = looked_up(naming, f"peer_{peer}_is_connected")
+    rule = alert_rule(
         naming,
         "ConsulPeerSilent",
         f"count(consul_server_isLeader{{{servers}}} == 1) unless count({lookups})",
@@ -260,10 +242,10 @@ def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
 
 
 def _merged_name_alert(naming: Naming) -> dict[str, Any]:
-    return _alert(
+    return alert_rule(
         naming,
         "ConsulNameInSeveralNamespaces",
-        f"count({_lookups(naming, MERGED_LOOKUP)})",
+        f"count({looked_up(naming, MERGED_LOOKUP)})",
         minutes=5,
         severity="warning",
         summary="a namespace uses the service name of another one, or of externalServices, so calls reach either",
@@ -272,41 +254,5 @@ def _merged_name_alert(naming: Naming) -> dict[str, Any]:
     )
 
 
-def _lookups(naming: Naming, service: str) -> str:
-    """Return an expression that has a value while somebody looks up a service."""
-    # The Prometheus Operator has its own label `service`, and renames that of the metric.
-    return " or ".join(
-        f'rate(consul_health_service_query{{{_selector(naming, naming.name)}, {label}="{service}"}}[5m]) > 0'
-        for label in ("service", "exported_service")
-    )
-
-
 def _has_clients(settings: Settings) -> bool:
     return settings.client_replicas > 0 or settings.client_kind == DAEMON_SET
-
-
-def _selector(naming: Naming, pods: str) -> str:
-    """Return the label matchers for all pods of the servers or clients, whose names begin with `pods`."""
-    # The pods of a DaemonSet have names such as consul-client-x7k2p.
-    end = "[0-9a-z]+" if pods == naming.clients else "[0-9]+"
-    return f'namespace="{naming.namespace}", pod=~"{pods}-{end}"'
-
-
-def _alert(
-    naming: Naming, name: str, expr: str, *, minutes: int, severity: str, summary: str, action: str, page: str
-) -> dict[str, Any]:
-    """Return an alerting rule that fires after `expr` has held for `minutes`.
-
-    `action` says what to do; `page` is the path of a page in Consul's documentation.
-    """
-    return {
-        "alert": name,
-        "expr": expr,
-        "for": f"{minutes}m",
-        "labels": {"severity": severity, "namespace": naming.namespace},
-        "annotations": {
-            "summary": f"Consul in {naming.namespace}: {summary}",
-            "description": action,
-            "runbook_url": f"{_DOCS}/{page}",
-        },
-    }

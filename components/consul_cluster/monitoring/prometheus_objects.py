@@ -1,7 +1,7 @@
 """The Kubernetes objects through which Prometheus and Grafana find the alerts, the dashboard and the metrics."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import Any
 
 import pulumi
@@ -34,7 +34,11 @@ _DASHBOARD_LABELS = {"grafana_dashboard": "1"}
 
 
 def create_monitoring(
-    cluster: Cluster, authority: Authority, token: pulumi.Output[str] | None, opts: pulumi.ResourceOptions
+    cluster: Cluster,
+    authority: Authority,
+    token: pulumi.Output[str] | None,
+    others: Sequence[Mapping[str, Any]],
+    opts: pulumi.ResourceOptions,
 ) -> None:
     """Create the dashboard and the alerts, if the settings want them; `token` is the metrics token; None without ACLs.
 
@@ -44,7 +48,7 @@ def create_monitoring(
     naming, settings = cluster.naming, cluster.settings
     if settings.monitoring == "none":
         return
-    rules = authority.expiry.apply(lambda expiry: {"groups": [alert_rules(naming, settings, expiry)]})
+    rules = authority.expiry.apply(lambda expiry: {"groups": [alert_rules(naming, settings, expiry, others)]})
     dashboard = json.dumps(dashboard_model(naming), sort_keys=True)
     name = f"{naming.name}-dashboard"
     # The sidecar writes the dashboards of all namespaces into one folder, so the file's name contains the namespace.

@@ -17,10 +17,9 @@ from consul_cluster.consul.agent_config import (
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
     SERVER_TLS_PORTS,
-    STATUS_PORT,
 )
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, MESH_LABELS, NAME_LABEL, SERVER
+from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, NAME_LABEL, SERVER
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
@@ -129,20 +128,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     yield sync, servers, tcp(HTTPS_PORT)
     if settings.register_services:
         yield sync, ANYBODY, KUBERNETES_API
-    if settings.mesh_namespaces:
-        yield from _mesh_connections(naming, settings)
     yield from added.connections
-
-
-def _mesh_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
-    """Yield the connections of Envoys to the servers, and those of the mesh sync and the rules sync."""
-    servers, sync = with_labels(naming.labels(SERVER)), with_labels(naming.workload_labels(naming.mesh_sync))
-    (labelled,) = with_labels(MESH_LABELS)
-    mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
-    yield mesh, servers, tcp(GRPC_TLS_PORT)
-    yield sync, servers, tcp(HTTPS_PORT)
-    yield sync, ANYBODY, KUBERNETES_API
-    yield sync, mesh, tcp(STATUS_PORT)
 
 
 def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:

@@ -23,8 +23,8 @@ from consul_cluster.settings.validation_errors import as_path
 # The StatefulSet controller sets this label on each pod.
 POD_NAME_LABEL = "statefulset.kubernetes.io/pod-name"
 
-_GRPC_PORT: ServicePortArgsDict = {"name": "grpc-tls", "port": GRPC_TLS_PORT}
-_API_PORTS: list[ServicePortArgsDict] = [{"name": "https", "port": HTTPS_PORT}, _GRPC_PORT]
+GRPC_SERVICE_PORT: ServicePortArgsDict = {"name": "grpc-tls", "port": GRPC_TLS_PORT}
+_API_PORTS: list[ServicePortArgsDict] = [{"name": "https", "port": HTTPS_PORT}, GRPC_SERVICE_PORT]
 
 # By name, the ports at which other agents call a client, and a server.
 _GOSSIP_PORTS: dict[str, ServicePortArgsDict] = {
@@ -57,8 +57,7 @@ class Services:
     With a DaemonSet, `clients` has one address too, which leads to the client on the caller's node.
     `by_server` has one Service for each server, by the server's name. A server advertises the address of its Service.
     With `serverAddresses`, it advertises that of its Service in `load_balanced`. `by_client` is the same for clients
-    that keep their address. `client_api` leads each caller to one client. With a mesh, `xds` leads Envoys to the
-    servers that are ready.
+    that keep their address. `client_api` leads each caller to one client.
     """
 
     servers: Service
@@ -69,7 +68,6 @@ class Services:
     load_balanced: Mapping[str, Service]
     ui: Service
     dns: Service
-    xds: Service | None
 
 
 def create_services(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Services:
@@ -105,8 +103,8 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
         opts=opts,
     )
     ui, dns, client_api = _create_ui(cluster, opts), _create_dns(cluster, opts), _create_client_api(cluster, opts)
-    balanced, xds = _create_load_balanced(cluster, opts), _create_xds(cluster, opts)
-    return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns, xds)
+    balanced = _create_load_balanced(cluster, opts)
+    return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns)
 
 
 def dns_host(service: ServiceSpec) -> str:
@@ -119,7 +117,6 @@ def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) 
     servers = naming.server_pods(settings.server_replicas)
     names = [
         *(naming.name, naming.clients, naming.client_api, naming.dns_service, naming.ui_service),
-        *([naming.xds_service] if settings.mesh_namespaces else ()),
         *servers,
         *(map(_load_balancer, servers) if settings.server_addresses else ()),
         *_stable_clients(naming, settings),
@@ -189,15 +186,6 @@ def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
 
 
-def _create_xds(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service | None:
-    """Create the Service for Envoys, if there is a mesh. A server that still replays its log is not ready."""
-    if not cluster.settings.mesh_namespaces:
-        return None
-    name = cluster.naming.xds_service
-    spec: ServiceSpecArgsDict = {"selector": cluster.naming.labels(SERVER), "ports": [_GRPC_PORT]}
-    return Service(name, metadata=service_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
-
-
 def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     """Create the Service that leads each caller to one client: only that client knows what the caller registers."""
     naming, settings = cluster.naming, cluster.settings
@@ -218,7 +206,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
     """Create a Service of type LoadBalancer for each server, with the server's address in `serverAddresses`."""
     services: dict[str, Service] = {}
     servers = cluster.naming.server_pods(cluster.settings.server_replicas)
-    for_peers = [_GRPC_PORT] if cluster.settings.peers else []
+    for_peers = [GRPC_SERVICE_PORT] if cluster.settings.peers else []
     for server, address in zip(servers, cluster.settings.server_addresses, strict=False):
         name = _load_balancer(server)
         services[server] = Service(

@@ -12,7 +12,8 @@ from typing import Self
 from pydantic import model_validator
 
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY
-from consul_cluster.consul_versions import MAINTAINED, dotted, is_too_old, oldest_envoy
+from consul_cluster.addons.mesh.envoy_versions import is_too_old, oldest_envoy
+from consul_cluster.consul_versions import MAINTAINED, dotted
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings

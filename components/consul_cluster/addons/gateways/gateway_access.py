@@ -10,8 +10,9 @@ from consul_cluster.addons.gateways.names import (
     gateway_service,
     gateway_token,
 )
+from consul_cluster.addons.mesh.names import MESH_PORT, STATUS_PORT
 from consul_cluster.consul.acl_tokens import READ, READ_CATALOG, Token
-from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
+from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
 from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.connections import (
     ANYBODY,

@@ -5,8 +5,9 @@ from typing import Any, NamedTuple
 
 from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY, gateway_service
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
-from consul_cluster.consul.agent_config import HTTPS_PORT, STATUS_PORT
-from consul_cluster.consul_versions import CERTIFICATE_FILES, dotted
+from consul_cluster.addons.mesh.names import STATUS_PORT
+from consul_cluster.consul.agent_config import HTTPS_PORT
+from consul_cluster.consul_versions import dotted
 from consul_cluster.image_references import tag_version
 from consul_cluster.settings import Problem, Settings
 from consul_cluster.settings.catalog_settings import host_and_port
@@ -16,6 +17,9 @@ from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
 ConfigEntry = dict[str, Any]
+
+CERTIFICATE_FILES = (1, 19)
+"""The first version of Consul whose API gateways read certificates from files."""
 
 
 def secret_dir(port_or_service: int | str) -> str:

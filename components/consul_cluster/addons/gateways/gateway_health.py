@@ -6,9 +6,9 @@ from typing import Any, NamedTuple
 
 from consul_cluster.addons.gateways.gateway_entries import listener_name
 from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY
-from consul_cluster.consul.agent_config import MESH_PORT
-from consul_cluster.mesh.envoy import envoy_bootstrap
-from consul_cluster.mesh.tracing import gateway_sampling
+from consul_cluster.addons.mesh.envoy import envoy_bootstrap
+from consul_cluster.addons.mesh.names import MESH_PORT
+from consul_cluster.addons.mesh.tracing import gateway_sampling
 from consul_cluster.settings import Settings
 
 STARTED_PATH = "/started"

@@ -11,22 +11,22 @@ from consul_cluster.addons.gateways.gateway_entries import secret_dir
 from consul_cluster.addons.gateways.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.addons.gateways.gateway_services import create_gateway_services
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gateway_service, gateway_token
+from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
+from consul_cluster.addons.mesh.mesh_objects import scrape_annotations
+from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
+from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, PORTS_LABEL, STATUS_PORT
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import RUN_DIR
 from consul_cluster.catalog.sidecar import sleep_before_stop
 from consul_cluster.consul.acl_tokens import GENERATION_META
-from consul_cluster.consul.agent_config import CONFIG_DIR, STATUS_PORT
-from consul_cluster.identity import CLOSED, MESH_LABELS, PORTS_LABEL
+from consul_cluster.consul.agent_config import CONFIG_DIR
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
-from consul_cluster.kubernetes.lint_waivers import gateway_waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
-from consul_cluster.mesh.mesh_objects import scrape_annotations
 from consul_cluster.settings.gateway_settings import GatewayPods
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
@@ -90,7 +90,7 @@ def create_gateways(cluster: AddOnCluster, acl: Acl | None, opts: pulumi.Resourc
             {"metadata": pods, "spec": spec},
             pulumi.ResourceOptions.merge(opts, own),
             selector=labels,
-            annotations=gateway_waivers(settings) | ({} if size.autoscaled else PATCH_FORCE),
+            annotations=envoy_waivers(settings) | ({} if size.autoscaled else PATCH_FORCE),
             replicas=size.replicas,
             strategy=_ROLLOUT,
             min_ready_seconds=size.min_ready_seconds or None,

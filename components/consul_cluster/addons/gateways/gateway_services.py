@@ -5,7 +5,7 @@ from pulumi_kubernetes.core.v1 import Service, ServiceSpecArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name
-from consul_cluster.consul.agent_config import MESH_PORT
+from consul_cluster.addons.mesh.names import MESH_PORT
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.network.services import service_metadata
 from consul_cluster.settings import Settings

@@ -10,6 +10,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
+from consul_cluster.addons.mesh.names import MESH_SYNC
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.catalog.pod_layout import pods_service
@@ -148,7 +149,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    syncs = (naming.sync, naming.mesh_sync, naming.of(RULES_SYNC))
+    syncs = (naming.sync, naming.of(MESH_SYNC), naming.of(RULES_SYNC))
     beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.peer_watch, *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
@@ -226,7 +227,7 @@ def _service_problems(server: Server, cluster: RecordedCluster) -> Iterator[str]
 
 
 def _missing_mesh_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
-    if server.naming.mesh_sync not in cluster.deployments:
+    if server.naming.of(MESH_SYNC) not in cluster.deployments:
         return
     name = pods_service(server.naming)
     # The user may lack the right to list them.

@@ -6,7 +6,6 @@ import subprocess
 import pytest
 
 from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.mesh.envoy import SCRIPTS
 from tests.support.image import image_command
 
 SPLITTER = {"Kind": "service-splitter", "Name": "api"}

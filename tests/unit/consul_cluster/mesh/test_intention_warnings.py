@@ -10,9 +10,9 @@ import pulumi
 import pytest
 
 from consul_cluster import live_cluster
+from consul_cluster.addons.mesh.intention_warnings import annotated_services, unknown_service_warnings
 from consul_cluster.changes.update import Update
 from consul_cluster.kubernetes.platform import MUTATING_POLICIES
-from consul_cluster.mesh.intention_warnings import annotated_services, unknown_service_warnings
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.update_warnings import live_warnings

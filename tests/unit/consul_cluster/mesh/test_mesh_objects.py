@@ -3,7 +3,7 @@
 from typing import Any
 
 from consul_cluster import mesh_sidecar
-from consul_cluster.mesh.mesh_objects import mesh_policy, open_ports_policy
+from consul_cluster.addons.mesh.mesh_objects import mesh_policy, open_ports_policy
 from consul_cluster.naming import Naming
 from tests.support.graph import declare, development
 

@@ -7,7 +7,6 @@ from typing import NamedTuple
 import pytest
 
 from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.mesh.envoy import SCRIPTS
 from tests.support.image import image_command
 
 READY, UNREADY = {"ready": True, "serving": True}, {"ready": False, "serving": False}

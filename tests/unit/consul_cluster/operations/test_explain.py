@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.identity import ENVOY
+from consul_cluster.addons.mesh.names import ENVOY
 from consul_cluster.operations.explain.facts import Facts, Upstream
 from consul_cluster.operations.explain.findings import findings
 

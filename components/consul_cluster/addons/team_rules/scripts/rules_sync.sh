@@ -7,7 +7,7 @@
 #   WORK  a directory. It has the file ready once Consul has answered, and a directory for each namespace
 set -u
 . library.sh
-. ../../../mesh/rounds.sh
+. ../../mesh/rounds.sh
 
 ENTRIES=$1
 CHANGES=$2

@@ -4,20 +4,19 @@ import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import Service
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.mesh import SCRIPTS
+from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
+from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.catalog.sidecar import jq_program
 from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
-from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import STATUS_PORT
 from consul_cluster.consul.mesh_entries import MARK
-from consul_cluster.identity import MESH_LABELS, MESH_SYNC
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
-from consul_cluster.kubernetes.lint_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.mesh.envoy import SCRIPTS
 from consul_cluster.network.services import Services
 from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS
 
@@ -25,7 +24,7 @@ _WATCH_SECONDS = 10
 
 
 def create_pods_service(
-    name: str, namespace: pulumi.Input[str], cluster: Cluster, opts: pulumi.ResourceOptions
+    name: str, namespace: pulumi.Input[str], cluster: AddOnCluster, opts: pulumi.ResourceOptions
 ) -> Service:
     """Create the Service whose EndpointSlices have the readiness of the mesh's pods in a namespace."""
     metadata = with_extra(
@@ -41,19 +40,17 @@ def create_pods_service(
 
 
 def create_mesh_sync(
-    cluster: Cluster, services: Services, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
-) -> list[Deployment]:
-    """Create the Deployment, if there is a mesh. The update waits until the catalog is up to date."""
+    cluster: AddOnCluster, services: Services, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions
+) -> Deployment:
+    """Create the Deployment. The update waits until the catalog is up to date."""
     naming, settings = cluster.naming, cluster.settings
-    if not settings.mesh_namespaces:
-        return []
     environment = {
         "NAMESPACES": " ".join(dict.fromkeys([*settings.mesh_namespaces, naming.namespace])),
         "MESH_NAMESPACES": ",".join(settings.mesh_namespaces),
         "KINDS": ",".join([*SERVICE_KINDS, INTENTIONS]),
         "STACK_MARK": MARK["managed-by"],
         "SERVICE": pods_service(naming),
-        "NODE_PREFIX": naming.mesh_node_prefix,
+        "NODE_PREFIX": naming.of(NODE_PREFIX),
         "SERVERS": services.ui.spec.cluster_ip.apply(str),
         "STATUS_PORT": str(STATUS_PORT),
         # A new token replaces the pods. The kubelet could update their file after the old token is revoked.
@@ -63,4 +60,4 @@ def create_mesh_sync(
     command = shell(SCRIPTS / "mesh_sync.sh", jq_program("readiness.jq", folder=SCRIPTS), *cluster_ips)
     rules = [SLICES_RULE, SERVICES_RULE]
     program = SyncProgram(MESH_SYNC, command, environment, _WATCH_SECONDS, rules, ["ready"], NEW_PODS_FIRST)
-    return [create_sync_pods(naming.mesh_sync, program, cluster, files, acl, opts)]
+    return create_sync_pods(naming.of(MESH_SYNC), program, cluster, files, acl, opts)

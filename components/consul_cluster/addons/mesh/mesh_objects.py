@@ -4,21 +4,33 @@ from typing import Any
 
 import pulumi
 from pulumi_kubernetes.apiextensions import CustomResource
+from pulumi_kubernetes.core.v1 import Service, ServiceSpecArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
+from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY, gateway_name
-from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import MESH_PORT, STATUS_PORT
-from consul_cluster.identity import CLIENT, CLOSED, MESH_LABELS, OPEN_PORT_NAMES, PORTS_LABEL
+from consul_cluster.addons.mesh.envoy import STATUS_PORT_NAME
+from consul_cluster.addons.mesh.mesh_sync import create_pods_service
+from consul_cluster.addons.mesh.mesh_waivers import MESH_POLICY_WAIVER
+from consul_cluster.addons.mesh.names import (
+    CLOSED,
+    MESH_LABELS,
+    MESH_PORT,
+    MESH_SYNC,
+    OPEN_PORT_NAMES,
+    PORTS_LABEL,
+    STATUS_PORT,
+    XDS,
+)
+from consul_cluster.identity import CLIENT, SERVER
+from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
-from consul_cluster.kubernetes.lint_waivers import MESH_POLICY_WAIVER
 from consul_cluster.kubernetes.namespace import ensure_namespace
-from consul_cluster.mesh.envoy import STATUS_PORT_NAME
-from consul_cluster.mesh.mesh_sync import create_pods_service
 from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import scrapers
+from consul_cluster.network.services import GRPC_SERVICE_PORT, service_metadata
 from consul_cluster.settings import Settings
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:
@@ -26,12 +38,10 @@ from consul_cluster.settings import Settings
 _UNUSED_PORT = 9
 
 
-def create_mesh(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.CustomResource]:
+def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pulumi.CustomResource]:
     """Create each of `mesh_namespaces` with two NetworkPolicies and a Service, and a PodMonitor for the Operator."""
     naming, settings = cluster.naming, cluster.settings
     name = f"{naming.name}-mesh"
-    if not settings.mesh_namespaces:
-        return []
     if settings.monitoring == "operator":
         spec = pod_monitor(settings)
         CustomResource(name, OPERATOR_API, "PodMonitor", metadata=cluster.metadata(name), spec=spec, opts=opts)
@@ -63,7 +73,7 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
     """Return the spec of the NetworkPolicy that closes the pods of the mesh, except Envoy's ports. Pure."""
     (home,) = in_namespaces([naming.namespace])
     # Clients check the pods whose sidecars are of earlier versions.
-    checkers = (naming.labels(CLIENT), naming.workload_labels(naming.mesh_sync))
+    checkers = (naming.labels(CLIENT), naming.workload_labels(naming.of(MESH_SYNC)))
     watchers: Peers = [{**home, "pod_selector": {"match_labels": labels}} for labels in checkers]
     watchers += scrapers(settings)
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
@@ -113,3 +123,10 @@ def pod_monitor(settings: Settings) -> dict[str, Any]:
         "selector": {"matchLabels": MESH_LABELS},
         "podMetricsEndpoints": [{"port": STATUS_PORT_NAME}],
     }
+
+
+def create_xds_service(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> Service:
+    """Create the Service that leads Envoys to the servers. A server that still replays its log is not ready."""
+    name = cluster.naming.of(XDS)
+    spec: ServiceSpecArgsDict = {"selector": cluster.naming.labels(SERVER), "ports": [GRPC_SERVICE_PORT]}
+    return Service(name, metadata=service_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)

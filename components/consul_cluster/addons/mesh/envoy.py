@@ -3,19 +3,29 @@
 import json
 import math
 from collections.abc import Mapping
-from pathlib import Path
 from string import Template
 from typing import Any
 
 import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.mesh import SCRIPTS
+from consul_cluster.addons.mesh.names import (
+    CLOSED,
+    ENVOY,
+    MESH_LABELS,
+    MESH_PORT,
+    NODE_PREFIX,
+    OPEN,
+    PORTS_LABEL,
+    STATUS_PORT,
+)
+from consul_cluster.addons.mesh.redirect import with_redirect
 from consul_cluster.catalog.annotation_rules import MESH
-from consul_cluster.catalog.redirect import with_redirect
 from consul_cluster.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
-from consul_cluster.cluster import Cluster
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT, MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT, CLOSED, ENVOY, MESH_LABELS, OPEN, PORTS_LABEL
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.naming import Naming
@@ -33,8 +43,6 @@ from consul_cluster.settings.mesh_settings import (
 
 STATUS_PORT_NAME = "envoy-status"
 
-SCRIPTS = Path(__file__).with_name("scripts")
-"""The folder with the programs of the mesh."""
 
 _BOOTSTRAP = "envoy.yaml"
 
@@ -96,7 +104,7 @@ def mesh_sidecar(
     return with_redirect(sidecar) if transparent else sidecar
 
 
-def cluster_mesh_sidecar(cluster: Cluster, envoy_resources: Resources | None = None) -> Sidecar:
+def cluster_mesh_sidecar(cluster: AddOnCluster, envoy_resources: Resources | None = None) -> Sidecar:
     """Return `mesh_sidecar` for the settings of a cluster, optionally with other resources for Envoy."""
     naming, settings = cluster.naming, cluster.settings
     return mesh_sidecar(
@@ -159,7 +167,7 @@ def _registration_container(register: Any, naming: Naming, bootstrap: dict[str, 
         "GRPC_PORT": str(GRPC_TLS_PORT),
         "SERVER_HOST": naming.host(naming.name),
     }
-    node = {"name": "NODE", "value": f"{naming.mesh_node_prefix}$(NODE_NAME)"}
+    node = {"name": "NODE", "value": f"{naming.of(NODE_PREFIX)}$(NODE_NAME)"}
     container = register | {
         "command": join_command(bootstrap),
         "env": [*register["env"], *field_variables(fields), *variables(environment), node],

@@ -1,0 +1,142 @@
+"""The service mesh as an add-on."""
+
+from collections.abc import Iterator
+from dataclasses import asdict, replace
+from typing import Any
+
+import pulumi
+from pulumi_kubernetes.batch.v1 import Job
+
+from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.mesh import SCRIPTS
+from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
+from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
+from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service, scrape_annotations
+from consul_cluster.addons.mesh.mesh_sync import create_mesh_sync
+from consul_cluster.addons.mesh.names import (
+    ENVOY_REFUSALS,
+    MESH_LABELS,
+    MESH_SYNC,
+    NODE_PREFIX,
+    STATUS_PORT,
+    TRACING,
+    XDS,
+)
+from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
+from consul_cluster.addons.mesh.tracing import create_tracing_check
+from consul_cluster.catalog.registration_objects import MeshPods, create_registration
+from consul_cluster.changes.update import Update
+from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.contribution import AclStep, Contribution
+from consul_cluster.identity import SERVER
+from consul_cluster.kubernetes.connections import (
+    ANYBODY,
+    KUBERNETES_API,
+    Connection,
+    Peers,
+    agent_pods,
+    in_namespaces,
+    tcp,
+    with_labels,
+    workload_pods,
+)
+from consul_cluster.monitoring.alert_rule import alert_rule
+from consul_cluster.naming import Naming
+from consul_cluster.phases import HealthyCore
+from consul_cluster.settings import PROJECT, Settings
+from consul_cluster.settings.bootstrap_keys import IGNORED_KEYS
+
+# The key of the record with `meshNamespaces`.
+_NAMESPACES = "meshNamespaces"
+
+
+class Mesh(AddOn):
+    """The mesh's sidecars, its NetworkPolicies, and the mesh sync."""
+
+    def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
+        """Return what a mesh needs. Without one, `connectNativeApi` still applies, and an earlier mesh is removed."""
+        always = Contribution(
+            warnings=[*open_routes_warnings(settings), *_left_namespaces(settings, update)],
+            agent_config=closed_routes(settings),
+            # Envoy's bootstrap has the values of these JSON texts, not the texts.
+            secrets=[asdict(settings.tracing)] if "configEntries" in settings.secrets else [],
+        )
+        if not settings.mesh_namespaces:
+            return replace(always, acl_steps=[AclStep(SCRIPTS / "remove_mesh.sh", {})])
+        return replace(
+            always,
+            warnings=[*always.warnings, *_ignored_keys(settings)],
+            inquiries=envoy_inquiries(naming, settings, update),
+            workloads=[naming.of(MESH_SYNC), *([naming.of(TRACING)] if settings.tracing else [])],
+            connections=[*_connections(naming, settings)],
+            services=[naming.of(XDS)],
+            tokens=[_sync_token(naming, settings)],
+            server_defaults=server_defaults(settings),
+            alerts=[_refusal_alert(naming, settings)],
+            record={_NAMESPACES: [*settings.mesh_namespaces]},
+        )
+
+    def create_checks(self, cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[Job]:
+        """Let Envoy check the tracing before Consul gets it."""
+        settings = cluster.settings
+        return [create_tracing_check(cluster, opts)] if settings.mesh_namespaces and settings.tracing else []
+
+    def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
+        """Create the mesh. Pods join it, and later add-ons start, when its ports are closed and its sync runs."""
+        settings, steps = cluster.settings, core.steps
+        if not settings.mesh_namespaces:
+            return
+        xds = create_xds_service(cluster, core.opts)
+        steps.done(*create_mesh(cluster, core.opts))
+        steps.done(create_mesh_sync(cluster, core.services, core.files, core.acl, steps.next()))
+        config = {"servers": xds.spec.cluster_ip.apply(str), "datacenter": settings.datacenter}
+        pods = MeshPods(cluster_mesh_sidecar(cluster), scrape_annotations(settings), config)
+        create_registration(cluster, core.authority, core.services, pods, core.opts, steps.next())
+
+
+def _sync_token(naming: Naming, settings: Settings) -> Token:
+    own = f'node_prefix "{naming.of(NODE_PREFIX)}" {{ policy = "write" }}\n'
+    # It needs `mesh` to assign cluster IPs.
+    return Token(MESH_SYNC, settings.agent_keys, f'{own}{WRITE_SERVICES}mesh = "write"\n', mounted=True)
+
+
+def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    """Yield the connections of Envoys to the servers, and those of the mesh sync."""
+    servers, sync = agent_pods(naming, SERVER), workload_pods(naming, naming.of(MESH_SYNC))
+    (labelled,) = with_labels(MESH_LABELS)
+    mesh: Peers = [{**each, **labelled} for each in in_namespaces(settings.mesh_namespaces)]
+    yield mesh, servers, tcp(GRPC_TLS_PORT)
+    yield sync, servers, tcp(HTTPS_PORT)
+    yield sync, ANYBODY, KUBERNETES_API
+    yield sync, mesh, tcp(STATUS_PORT)
+
+
+def _left_namespaces(settings: Settings, update: Update) -> Iterator[str]:
+    """Yield a warning if this update takes namespaces out of the mesh."""
+    if left := [each for each in update.last_record.get(_NAMESPACES, ()) if each not in settings.mesh_namespaces]:
+        yield (
+            f"{PROJECT}:meshNamespaces loses {', '.join(left)}: the ports of pods in the mesh open there, and the mesh "
+            "sends them no calls. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
+        )
+
+
+def _ignored_keys(settings: Settings) -> Iterator[str]:
+    """Yield a warning for each key of proxy-defaults that has no effect."""
+    for key in (key for key in IGNORED_KEYS if key in settings.proxy_config):
+        yield f"{PROJECT}:configEntries: the stack's Envoys ignore {key} in proxy-defaults. {IGNORED_KEYS[key]}"
+
+
+def _refusal_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
+    refusals = f'{{__name__=~"{ENVOY_REFUSALS}", namespace=~"{"|".join(settings.envoy_namespaces)}"}}'
+    return alert_rule(
+        naming,
+        "ConsulEnvoyRefusedConfiguration",
+        f"count by (pod) ({refusals} > 0)",
+        minutes=5,
+        severity="warning",
+        summary="the Envoy of the pod {{ $labels.pod }} has refused a configuration, and may use old intentions",
+        action="Look for `rejected` in the log of the pod's container consul-envoy. Correct configEntries or "
+        "envoyImage, and replace the pod.",
+        page="docs/reference/proxy/envoy",
+    )

@@ -1,1 +1,0 @@
-"""The service mesh: Envoy, the gateways, and what HashiCorp's Helm chart needs."""
