@@ -10,8 +10,8 @@ if sys.version_info < (3, 11):  # noqa: UP036 - a clone is not installed, so pip
     raise RunError(f"Python 3.11 or later is needed, not {sys.version.split()[0]}: install it, and delete .venv")
 
 if TYPE_CHECKING:
+    from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
     from consul_cluster.addons.mesh.envoy import mesh_sidecar
-    from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
     from consul_cluster.component import ConsulCluster
     from consul_cluster.outputs import Outputs
     from consul_cluster.settings import Settings, SettingsError

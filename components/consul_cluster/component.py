@@ -29,7 +29,7 @@ from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, output_values, ru
 from consul_cluster.secret_settings import component_inputs, hide, hiding
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import given_cas
-from consul_cluster.update_warnings import live_warnings, provider_warnings, warnings
+from consul_cluster.update_warnings import provider_warnings, warnings
 
 
 class ConsulCluster(pulumi.ComponentResource, Outputs):
@@ -68,7 +68,6 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
             *added.warnings,
             *provider_warnings(opts),
             *platform_warnings(settings, update, live.platform),
-            *live_warnings(settings, live),
             *live.warnings,
         ):
             pulumi.warn(warning, self)

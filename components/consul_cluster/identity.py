@@ -44,9 +44,6 @@ LOGOUT = "logout"
 PEER_WATCH = "peer-watch"
 """The roles of a gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
 
-SYNC = "sync"
-"""The role of the pod that registers Services and external services, which has an ACL token like an agent."""
-
 
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""

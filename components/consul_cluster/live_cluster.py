@@ -3,7 +3,7 @@
 All questions run at the same time: docs/adr/0047-ask-the-cluster-of-the-provider.md.
 """
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass, field
 from functools import partial
@@ -11,17 +11,14 @@ from typing import TypeVar
 
 import pulumi
 
-from consul_cluster.addons.mesh.intention_warnings import annotated_services, unknown_mentions
+from consul_cluster.addons.mesh.intention_warnings import intention_inquiry
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.changes.update import Update
-from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.contribution import WARNING_SECONDS, Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
-
-_WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
 
 # How long to wait for an answer if the update needs new volumes or APIs.
 _PLATFORM_SECONDS = 15
@@ -39,8 +36,6 @@ class LiveCluster:
     problems: Sequence[Problem] = ()
     warnings: Sequence[str] = ()
     """What the add-ons conclude from the answers to their questions."""
-    annotated_services: Collection[str] | KubectlError = ()
-    """Services of annotated pods and workloads."""
 
 
 def read_live_cluster(
@@ -50,13 +45,8 @@ def read_live_cluster(
     apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]
     seconds = _PLATFORM_SECONDS if update.new_volumes or update.adopts or apis else WARNING_SECONDS
     needs_class = update.new_volumes and not settings.storage_nodes
-    wanted = {
-        *unknown_mentions(settings, ()),
-        *external_names(name_owners(settings.service_logins, settings.external_services)),
-    }
-    # Pods in other namespaces can log in only for a name that a setting lists.
-    namespaces = settings.login_namespaces if wanted else ()
-    listed = [question for inquiry in added.inquiries for question in inquiry.questions]
+    inquiries = [*added.inquiries, intention_inquiry(settings)]
+    listed = [question for inquiry in inquiries for question in inquiry.questions]
     questions = [question for index, question in enumerate(listed) if question not in listed[:index]]
     kubectl = _kubectl(opts, max([seconds, *(each.seconds for each in questions)]))
 
@@ -68,11 +58,10 @@ def read_live_cluster(
         storage = ask(seconds, partial(_storage_classes, settings.storage_class)) if needs_class else None
         ingress = ask(seconds, _ingress_classes) if settings.ingress_enabled else None
         lacking = ask(seconds, partial(_missing_apis, apis)) if apis else None
-        searches = [ask(WARNING_SECONDS, partial(_annotated_services, each)) for each in namespaces]
         answers = [ask(each.seconds or seconds, partial(each.ask, *each.arguments)) for each in questions]
     findings = [
         finding
-        for inquiry in added.inquiries
+        for inquiry in inquiries
         for finding in inquiry.judge([answers[questions.index(each)].result() for each in inquiry.questions])
     ]
     return LiveCluster(
@@ -81,7 +70,6 @@ def read_live_cluster(
         ),
         [each for each in findings if isinstance(each, Problem)],
         [each for each in findings if isinstance(each, str)],
-        _merged([search.result() for search in searches], wanted),
     )
 
 
@@ -127,14 +115,3 @@ def _missing_apis(apis: Sequence[Api], kubectl: Kubectl) -> dict[Api, str]:
     }
     missing = [api for api in apis if (api.group_version, api.kind) not in kinds]
     return dict.fromkeys(missing, str(kubectl.read("/version")["gitVersion"]) if missing else "")
-
-
-def _annotated_services(namespace: str, kubectl: Kubectl) -> set[str]:
-    return annotated_services(kubectl.get(namespace, _WORKLOADS)["items"])
-
-
-def _merged(answers: Sequence[set[str] | KubectlError], wanted: set[str]) -> Collection[str] | KubectlError:
-    """Return the services of all namespaces; or an error, if a namespace without an answer may have a `wanted` one."""
-    found = {service for answer in answers if not isinstance(answer, KubectlError) for service in answer}
-    errors = [answer for answer in answers if isinstance(answer, KubectlError)]
-    return errors[0] if errors and not wanted <= found else found

@@ -50,11 +50,6 @@ class Naming:
         return f"{self.clients}-addresses"
 
     @property
-    def registration(self) -> str:
-        """Return the name of the ConfigMap that the sidecars of applications read, and of the Role that allows it."""
-        return f"{self.name}-registration"
-
-    @property
     def reserved_services(self) -> str:
         """Return a regular expression for the names that no pod may register: those of Consul and of its proxies."""
         return f"{AGENT}|{self.login}|.*-sidecar-proxy"
@@ -135,11 +130,6 @@ class Naming:
         return f"{self.name}-peer-watch"
 
     @property
-    def sync(self) -> str:
-        """Return the name of the Deployment that registers Services, of its ServiceAccount, and of its node."""
-        return f"{self.name}-sync"
-
-    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -176,7 +166,6 @@ class Naming:
             self.snapshot_test: settings.snapshot_schedule,
             self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
-            self.sync: settings.syncs,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
 

@@ -19,8 +19,6 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision, watch_seconds
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
-from consul_cluster.catalog.registration_objects import create_registration, create_service_policies
-from consul_cluster.catalog.sync import create_sync
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
@@ -247,12 +245,8 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, base.added.alerts, opts)
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
-    if not cluster.settings.mesh_namespaces:
-        create_registration(cluster, authority, base.services, None, opts, steps.next(healthy))
     create_cluster_dns(cluster, base.services, steps.next(healthy))
     create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
-    create_sync(cluster, agents.files, acl, steps.next(healthy))
-    create_service_policies(cluster, base.services, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
     routed = has_host(ingress, cluster.settings.ingress_host)

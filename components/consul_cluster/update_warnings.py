@@ -5,16 +5,12 @@ from datetime import datetime, timedelta
 
 import pulumi
 
-from consul_cluster.addons.mesh.intention_warnings import unknown_service_warnings
-from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
-from consul_cluster.consul.name_owners import external_names, name_owners
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import provider_without_upsert
 from consul_cluster.identity import PROJECT
-from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
@@ -55,14 +51,3 @@ def provider_warnings(opts: pulumi.ResourceOptions) -> Iterator[str]:
             "again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
             "Provider, set its argument upsert_existing_objects"
         )
-
-
-def live_warnings(settings: Settings, live: LiveCluster) -> Iterator[str]:
-    """Yield the warnings that follow from Kubernetes' answers."""
-    yield from unknown_service_warnings(settings, live.annotated_services)
-    for name in external_names(name_owners(settings.service_logins, settings.external_services)):
-        if not isinstance(live.annotated_services, KubectlError) and name in live.annotated_services:
-            yield (
-                f"{PROJECT}:externalServices.{name}: pods use this name too, and Kubernetes will refuse new ones. "
-                f"Choose another name. If they are one service, add NAMESPACE/{name} to serviceLogins"
-            )

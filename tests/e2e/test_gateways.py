@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.catalog.pod_layout import container_name
+from consul_cluster.addons.catalog.names import container_name
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application, instances
 from tests.support.consul import Consul, client_names, wait_for

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from consul_cluster import registration_sidecar
-from consul_cluster.catalog.admission import pod_additions
+from consul_cluster.addons.catalog.admission import pod_additions
 from tests.support.applications import account, application, instances, log_out_dead_pods, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster

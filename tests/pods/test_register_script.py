@@ -9,7 +9,7 @@ from pathlib import Path
 
 import httpx
 
-from consul_cluster.catalog.sidecar import sidecar_command
+from consul_cluster.addons.catalog.sidecar import sidecar_command
 from tests.support.consul import wait_for
 from tests.support.dev_agent import TOKEN, DevAgent, dev_agent, in_background
 

@@ -9,8 +9,8 @@ from contextlib import contextmanager
 from dataclasses import asdict
 from typing import Any
 
+from consul_cluster.addons.catalog.names import REGISTRATION, pods_service
 from consul_cluster.addons.mesh.names import NODE_PREFIX
-from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.naming import Naming
 from tests.support.applications import account, application
 from tests.support.consul import Consul
@@ -33,7 +33,7 @@ Simulation = Callable[[int], Streams]
 def simulation(cluster: LocalKubernetes, consul: Consul, mesh: Consul) -> Generator[Simulation]:
     """Run the simulation in the network of a pod in the mesh."""
     naming, listed = Naming("consul", consul.namespace), set[int]()
-    config = json.loads(consul.kubectl("get", "configmap", naming.registration, "--output=json"))["data"]
+    config = json.loads(consul.kubectl("get", "configmap", naming.of(REGISTRATION), "--output=json"))["data"]
     setup = Setup(config, consul.token, [_registrations(number, naming, mesh) for number in range(_SERVICES)])
     with running(mesh, account("host"), application("host", IDLE, mesh="true")):
         network = f"--net=/proc/{container_processes(cluster, mesh.namespace, 'host', 'main')[0]}/ns/net"

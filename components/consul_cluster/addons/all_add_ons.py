@@ -6,6 +6,7 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.catalog.add_on import Catalog
 from consul_cluster.addons.gateways.add_on import Gateways
 from consul_cluster.addons.mesh.add_on import Mesh
 from consul_cluster.addons.team_rules.add_on import TeamRules
@@ -19,6 +20,7 @@ from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     # ADD
+    Catalog,
     Mesh,
     TeamRules,
     Gateways,

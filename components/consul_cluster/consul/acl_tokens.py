@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT, SYNC
+from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -31,8 +31,6 @@ RECOVERY = "recovery"
 GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
 
-SYNC_GUARD = "consul-cluster/sync"
-"""The entry of the key-value store by which the pods of the sync notice each other's writes."""
 
 _POLICY_PREFIX = "consul-cluster-"
 
@@ -131,9 +129,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
         # An ACL rule cannot be limited to the services of a peer.
         services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
         yield Token(PEER_WATCH, agents, f'node_prefix {READ}{services}peering = "read"\n', mounted=True)
-    if settings.syncs:
-        own = f'node "{naming.sync}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
-        yield Token(SYNC, agents, f"node_prefix {READ}{own}{WRITE_SERVICES}", mounted=True)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

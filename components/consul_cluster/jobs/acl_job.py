@@ -18,7 +18,6 @@ from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     INITIAL_MANAGEMENT,
     LOGIN_DESCRIPTION,
-    SYNC_GUARD,
     login_methods,
     namespace_methods,
 )
@@ -91,14 +90,12 @@ def create_acl_job(
         ),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         **entries_environment(settings, cluster.update.confirmed.get("image", "")),
-        **({} if settings.syncs else {"SYNC_NODE": cluster.naming.sync, "SYNC_GUARD": SYNC_GUARD}),
         **{name: value for step in steps for name, value in step.environment.items()},
     }
     programs = [
         "apply_acls.sh",
         "apply_entries.sh",
         "apply_peers.sh",
-        *([] if settings.syncs else ["remove_synced.sh"]),
     ]
     secrets = {"tokens": acl.job}
     if settings.has_logins:

@@ -13,7 +13,6 @@ _DEFAULT_CLASS = (
     "storageclass.beta.kubernetes.io/is-default-class",
     "ingressclass.kubernetes.io/is-default-class",
 )
-_ADMISSION_API = "admissionregistration.k8s.io/v1"
 
 # More names would hide the rest of a message.
 _MOST_NAMES = 10
@@ -72,20 +71,6 @@ class Api(NamedTuple):
         return f"{kubernetes} has no {self.kind} in {self.group_version}. {self.remedy}"
 
 
-MUTATING_POLICIES = Api(
-    _ADMISSION_API,
-    "MutatingAdmissionPolicy",
-    "register_pods",
-    "Use Kubernetes 1.36 or later, or remove the setting. From Kubernetes 1.30 on, you can instead list the pods' "
-    "ServiceAccounts in serviceLogins, and add the sidecar to the pods with consul_cluster.registration_sidecar: "
-    "docs/how-to/addons/applications.md, Without admission policies",
-)
-VALIDATING_POLICIES = Api(
-    _ADMISSION_API,
-    "ValidatingAdmissionPolicy",
-    "validate_services",
-    "Use Kubernetes 1.30 or later, or set it to false: docs/how-to/addons/services.md",
-)
 _SERVICE_MONITORS = Api(
     "monitoring.coreos.com/v1",
     "ServiceMonitor",
@@ -108,10 +93,6 @@ class Platform:
 
 def needed_apis(settings: Settings) -> Iterator[Api]:
     """Yield the APIs that these settings need."""
-    if settings.register_pods:
-        yield MUTATING_POLICIES
-    if settings.register_services and settings.validate_services:
-        yield VALIDATING_POLICIES
     if settings.monitoring == "operator":
         yield _SERVICE_MONITORS
     if any(str(generation) in settings.ca_issuers for generation in settings.ca_keys):

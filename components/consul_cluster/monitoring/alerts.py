@@ -9,7 +9,6 @@ from datetime import datetime
 from typing import Any
 
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
-from consul_cluster.consul.name_owners import MERGED_LOOKUP
 from consul_cluster.identity import DAEMON_SET
 from consul_cluster.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
 from consul_cluster.naming import Naming
@@ -43,7 +42,6 @@ def alert_rules(
     alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings)]
     alerts += _snapshot_alerts(naming, settings)
     alerts += (_peer_alert(naming, peer) for peer in settings.peers)
-    alerts += [_merged_name_alert(naming)] if settings.syncs else []
     alerts += others
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
@@ -239,19 +237,6 @@ def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
         page="docs/east-west/cluster-peering",
     )
     return rule | {"labels": rule["labels"] | {"peer": peer}}
-
-
-def _merged_name_alert(naming: Naming) -> dict[str, Any]:
-    return alert_rule(
-        naming,
-        "ConsulNameInSeveralNamespaces",
-        f"count({looked_up(naming, MERGED_LOOKUP)})",
-        minutes=5,
-        severity="warning",
-        summary="a namespace uses the service name of another one, or of externalServices, so calls reach either",
-        action="`consul-cluster status` names the service. Rename it, or list its owners in serviceLogins.",
-        page="commands/catalog/services",
-    )
 
 
 def _has_clients(settings: Settings) -> bool:

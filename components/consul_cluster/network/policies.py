@@ -124,10 +124,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
         yield snapshot + snapshot_test, ANYBODY, tcp(settings.snapshot_port)
     yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
     yield from _peer_connections(naming, settings)
-    sync = jobs.get(naming.sync, [])
-    yield sync, servers, tcp(HTTPS_PORT)
-    if settings.register_services:
-        yield sync, ANYBODY, KUBERNETES_API
     yield from added.connections
 
 

@@ -102,7 +102,11 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
         spec=to_clients,
         opts=opts,
     )
-    ui, dns, client_api = _create_ui(cluster, opts), _create_dns(cluster, opts), _create_client_api(cluster, opts)
+    ui, dns, client_api = (
+        _create_ui(cluster, opts),
+        _create_dns(cluster, opts),
+        _create_client_api(cluster, added, opts),
+    )
     balanced = _create_load_balanced(cluster, opts)
     return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns)
 
@@ -186,7 +190,7 @@ def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
 
 
-def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
+def _create_client_api(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Service:
     """Create the Service that leads each caller to one client: only that client knows what the caller registers."""
     naming, settings = cluster.naming, cluster.settings
     spec: ServiceSpecArgsDict = {
@@ -195,8 +199,7 @@ def _create_client_api(cluster: Cluster, opts: pulumi.ResourceOptions) -> Servic
         "session_affinity": "ClientIP",
         "session_affinity_config": {"client_ip": {"timeout_seconds": _AFFINITY_SECONDS}},
     }
-    # PreferSameNode needs Kubernetes 1.34; registerPods implies 1.36.
-    if settings.client_kind == DAEMON_SET and settings.register_pods:
+    if settings.client_kind == DAEMON_SET and added.prefers_same_node:
         spec["traffic_distribution"] = "PreferSameNode"
     metadata = service_metadata(cluster, naming.client_api, CLIENT, SKIP_AWAIT)
     return Service(naming.client_api, metadata=metadata, spec=spec, opts=opts)

@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
-from consul_cluster.consul.name_owners import name_owners
+from consul_cluster.addons.catalog.name_owners import name_owners
 from consul_cluster.operations.server import Server
 
 _NAMESPACE_META = "k8s-namespace"

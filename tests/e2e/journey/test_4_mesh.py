@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from consul_cluster import registration_sidecar
-from consul_cluster.catalog.admission import pod_additions
+from consul_cluster.addons.catalog.admission import pod_additions
 from tests.support.applications import account, admitted, application, tried, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import CURL, call, healthy_proxies, one_of, running_examples

@@ -14,7 +14,6 @@ from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.live_cluster import read_live_cluster
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings, SettingsError
-from consul_cluster.update_warnings import live_warnings
 from tests.support.graph import development
 
 NAMING = Naming("consul", "consul")

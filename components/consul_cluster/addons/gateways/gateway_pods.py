@@ -6,6 +6,8 @@ import pulumi
 from pulumi_kubernetes.core.v1 import PodSpecArgsDict, VolumeArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR
+from consul_cluster.addons.catalog.sidecar import sleep_before_stop
 from consul_cluster.addons.gateways import SCRIPTS
 from consul_cluster.addons.gateways.gateway_entries import secret_dir
 from consul_cluster.addons.gateways.gateway_health import STARTED_PATH, gateway_bootstrap
@@ -17,8 +19,6 @@ from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, PORTS_LABEL, STATUS_PORT
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import RUN_DIR
-from consul_cluster.catalog.sidecar import sleep_before_stop
 from consul_cluster.consul.acl_tokens import GENERATION_META
 from consul_cluster.consul.agent_config import CONFIG_DIR
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
@@ -126,7 +126,7 @@ def _pod(gateway: str, size: GatewayPods, cluster: AddOnCluster, acl: Acl | None
     }
     volumes: list[VolumeArgsDict] = [
         *(volume for volume in sidecar.volumes if volume["name"] == run["name"]),
-        {"name": CONFIG_MOUNT["name"], "config_map": {"name": cluster.naming.registration}},
+        {"name": CONFIG_MOUNT["name"], "config_map": {"name": cluster.naming.of(REGISTRATION)}},
         *token_volumes(acl, gateway_token(gateway)),
         *(
             VolumeArgsDict(name=name, secret={"secret_name": secret, "default_mode": FILE_MODE})

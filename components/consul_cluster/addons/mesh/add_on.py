@@ -8,6 +8,7 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.catalog.registration_objects import MeshPods, create_registration
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
@@ -24,7 +25,6 @@ from consul_cluster.addons.mesh.names import (
 )
 from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
-from consul_cluster.catalog.registration_objects import MeshPods, create_registration
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT

@@ -10,6 +10,8 @@ import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog.annotation_rules import MESH
+from consul_cluster.addons.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.names import (
     CLOSED,
@@ -22,8 +24,6 @@ from consul_cluster.addons.mesh.names import (
     STATUS_PORT,
 )
 from consul_cluster.addons.mesh.redirect import with_redirect
-from consul_cluster.catalog.annotation_rules import MESH
-from consul_cluster.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import field_variables, requirements, variables

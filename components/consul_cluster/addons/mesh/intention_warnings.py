@@ -3,23 +3,27 @@
 They are not refused: an intention may come before its application, and tokens of others can register any service.
 """
 
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator
 from difflib import get_close_matches
-from typing import Any
+from functools import partial
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.catalog.annotation_rules import MESH, PORT
+from consul_cluster.addons.catalog.annotated_services import annotation_inquiry
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
+from consul_cluster.contribution import Inquiry
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import SERVICE_KINDS
 
-_ANNOTATIONS = {PORT, MESH}
-
 # More would hide the rest of the preview.
 _MOST_WARNINGS = 10
+
+
+def intention_inquiry(settings: Settings) -> Inquiry:
+    """Return the search for the services that only an annotation could know."""
+    return annotation_inquiry(settings, {*unknown_mentions(settings, ())}, partial(unknown_service_warnings, settings))
 
 
 def unknown_service_warnings(settings: Settings, annotated: Collection[str] | KubectlError) -> list[str]:
@@ -72,17 +76,6 @@ def unchecked_warning(settings: Settings, reason: str) -> str:
         f"{PROJECT}: no setting knows these services in intentions: {', '.join(names)}{more}. "
         f"The annotations of pods were not checked: {reason}"
     )
-
-
-def annotated_services(objects: Iterable[Mapping[str, Any]]) -> set[str]:
-    """Return the services of the pods and workloads that have an annotation."""
-    jobs = (each["spec"].get("jobTemplate", each) for each in objects)
-    pods = (each["spec"].get("template", each) for each in jobs)
-    return {
-        pod["spec"].get("serviceAccountName", "default")
-        for pod in pods
-        if _ANNOTATIONS & {*pod.get("metadata", {}).get("annotations", ())}
-    }
 
 
 def _known(settings: Settings, annotated: Collection[str]) -> set[str]:

@@ -5,14 +5,20 @@ from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import Service
 
 from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog.names import pods_service
+from consul_cluster.addons.catalog.sidecar import jq_program
+from consul_cluster.addons.catalog.sync_pods import (
+    NEW_PODS_FIRST,
+    SERVICES_RULE,
+    SLICES_RULE,
+    SyncProgram,
+    create_sync_pods,
+)
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import pods_service
-from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.consul.mesh_entries import MARK
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.metadata import with_extra

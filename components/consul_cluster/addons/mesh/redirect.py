@@ -3,9 +3,9 @@
 from dataclasses import replace
 from typing import Any
 
+from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.names import OUTBOUND_PORT, REDIRECT
-from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.kubernetes.scripts import shell
 
 SIDECAR_GROUP = 20100

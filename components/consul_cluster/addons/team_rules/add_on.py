@@ -1,9 +1,9 @@
 """The teams' rules as an add-on."""
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.catalog.sync_pods import create_sync_pods
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC, team_services
-from consul_cluster.catalog.sync_pods import create_sync_pods
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import HTTPS_PORT

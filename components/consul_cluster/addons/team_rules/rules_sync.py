@@ -1,9 +1,9 @@
 """The pods that copy the teams' config entries from ConfigMaps to Consul: README.md beside this file."""
 
+from consul_cluster.addons.catalog.sidecar import jq_program
+from consul_cluster.addons.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram
 from consul_cluster.addons.team_rules import SCRIPTS
 from consul_cluster.addons.team_rules.team_services import RULES_SELECTOR, RULES_SYNC, TEAM_KINDS, team_environment
-from consul_cluster.catalog.sidecar import jq_program
-from consul_cluster.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram
 from consul_cluster.consul.mesh_entries import MARK
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import Settings

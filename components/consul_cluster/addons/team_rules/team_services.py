@@ -2,7 +2,7 @@
 
 from collections.abc import Collection, Iterable
 
-from consul_cluster.consul.name_owners import name_owners
+from consul_cluster.addons.catalog.name_owners import name_owners
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
 from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS

@@ -3,8 +3,15 @@
 import re
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.addons.catalog.annotation_rules import (
+    ENVOY_RESOURCES,
+    MESH,
+    OPEN_PORTS,
+    PORT,
+    TRANSPARENT,
+    UPSTREAMS,
+)
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
-from consul_cluster.catalog.annotation_rules import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT, TRANSPARENT, UPSTREAMS
 from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
 from consul_cluster.operations.convert.chart_values import in_form_of
 from consul_cluster.operations.convert.documents import Document

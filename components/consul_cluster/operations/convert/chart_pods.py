@@ -4,7 +4,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
 

@@ -7,8 +7,8 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from copy import deepcopy
 
-from consul_cluster.catalog.annotation_rules import CHART_INJECT, MESH
-from consul_cluster.catalog.cel import PREFIX
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.operations.convert.chart_annotations import (

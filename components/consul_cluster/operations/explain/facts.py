@@ -7,11 +7,11 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import quote
 
+from consul_cluster.addons.catalog.names import RUN_DIR, container_name
 from consul_cluster.addons.gateways.gateway_warnings import wrong_host
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
 from consul_cluster.addons.mesh.names import ENVOY, OPEN_PORT_NAMES
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK, sole_owners
-from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run

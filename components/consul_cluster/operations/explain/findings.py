@@ -5,8 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
-from consul_cluster.catalog.annotation_rules import (
+from consul_cluster.addons.catalog.annotation_rules import (
     CHART_INJECT,
     CHECK,
     ENVOY_RESOURCES,
@@ -15,7 +14,8 @@ from consul_cluster.catalog.annotation_rules import (
     PORT,
     UPSTREAMS,
 )
-from consul_cluster.catalog.cel import PREFIX
+from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.call_paths import (

@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
-from consul_cluster.catalog.pod_layout import PROBLEMS_FILE
-from consul_cluster.catalog.service_rules import SERVICE
+from consul_cluster.addons.catalog.names import PROBLEMS_FILE, SYNC
+from consul_cluster.addons.catalog.service_rules import SERVICE
 from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding, name_step
 from consul_cluster.operations.merged_names import namespaces_of
@@ -19,7 +19,7 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
     yield Finding("annotation", *_annotation(found))
     yield Finding("sync", *_sync(server, settings, namespace, name))
     own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
-    checks = server.call(f"health/node/{server.naming.sync}?stale&filter={own}")
+    checks = server.call(f"health/node/{server.naming.of(SYNC)}?stale&filter={own}")
     yield Finding("instances", *_instances(checks, namespace, name))
     service = checks[0]["ServiceName"]
     yield from name_step(service, namespaces_of(server, service), settings)
@@ -27,7 +27,7 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
 
 def service_problems(server: Server) -> dict[str, str]:
     """Return why Services cannot be registered, by NAMESPACE/NAME. Raises OperationError if no pod runs."""
-    said = server.kubectl("exec", f"deployment/{server.naming.sync}", "--", "cat", PROBLEMS_FILE)
+    said = server.kubectl("exec", f"deployment/{server.naming.of(SYNC)}", "--", "cat", PROBLEMS_FILE)
     return dict(line.split(": ", 1) for line in said.splitlines())
 
 
@@ -52,7 +52,7 @@ def sync_obstacle(
 
 
 def _sync(server: Server, settings: Json, namespace: str, name: str) -> tuple[str, str]:
-    sync = f"deployment/{server.naming.sync}"
+    sync = f"deployment/{server.naming.of(SYNC)}"
     obstacle = sync_obstacle(server, settings, namespace, sync, switch="registerServices", listed_in="clientNamespaces")
     if obstacle:
         return obstacle

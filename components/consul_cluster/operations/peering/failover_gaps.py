@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
+from consul_cluster.addons.catalog.names import container_name
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_service
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_PORT
-from consul_cluster.catalog.pod_layout import container_name
 from consul_cluster.identity import selector
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.terminal import OperationError

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
+from consul_cluster.addons.catalog.names import SYNC, pods_service
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
 from consul_cluster.addons.mesh.names import MESH_SYNC
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
-from consul_cluster.catalog.pod_layout import pods_service
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
@@ -149,7 +149,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             or f"kubectl's current context has no pod of the cluster {cluster}: select the stack's Kubernetes cluster "
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
-    syncs = (naming.sync, naming.of(MESH_SYNC), naming.of(RULES_SYNC))
+    syncs = (naming.of(SYNC), naming.of(MESH_SYNC), naming.of(RULES_SYNC))
     beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.peer_watch, *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)

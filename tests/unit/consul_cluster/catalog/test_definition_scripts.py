@@ -10,7 +10,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consul_cluster.catalog.sidecar import sidecar_command
+from consul_cluster.addons.catalog.sidecar import sidecar_command
 from tests.support.image import image_command
 from tests.support.registrations import registrations
 

@@ -6,7 +6,7 @@
 #   CONFIG_DIR  the files of the ConfigMap, in a gateway. It also has a token, and does not log in
 set -u
 . library.sh
-. ../../../catalog/sidecar.sh
+. ../../catalog/sidecar.sh
 
 annotations=$1 definition=$2 envoy_files=$3 bootstrap=$4
 longest_pause=30

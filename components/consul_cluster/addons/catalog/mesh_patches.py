@@ -6,12 +6,12 @@ They use the variables of annotation_rules.py, and must work with any value, bec
 from collections.abc import Iterator
 from typing import Any
 
+from consul_cluster.addons.catalog.annotation_rules import PORT_NUMBER
+from consul_cluster.addons.catalog.cel import Part, constant, matches, variable
+from consul_cluster.addons.catalog.json_patches import extend, fitted, manifest, path_of
+from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL
 from consul_cluster.addons.mesh.redirect import SIDECAR_GROUP, with_redirect
-from consul_cluster.catalog.annotation_rules import PORT_NUMBER
-from consul_cluster.catalog.cel import Part, constant, matches, variable
-from consul_cluster.catalog.json_patches import extend, fitted, manifest, path_of
-from consul_cluster.catalog.sidecar import Sidecar
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 from consul_cluster.settings.mesh_settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
 

@@ -9,7 +9,7 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.catalog.cel import Part, variable
+from consul_cluster.addons.catalog.cel import Part, variable
 
 
 def manifest(value: Any) -> Any:

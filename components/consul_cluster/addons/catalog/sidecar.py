@@ -11,9 +11,10 @@ from pulumi_kubernetes.core.v1 import (
     VolumeProjectionArgsDict,
 )
 
-from consul_cluster.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
-from consul_cluster.catalog.cel import PREFIX
-from consul_cluster.catalog.pod_layout import RUN_DIR, container_name
+from consul_cluster.addons.catalog import SCRIPTS
+from consul_cluster.addons.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
+from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR, container_name
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
@@ -21,9 +22,6 @@ from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources
 from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
-
-SCRIPTS = Path(__file__).with_name("scripts")
-"""The folder with the sidecar's programs."""
 
 DRAIN_SECONDS = 5
 """How long an application goes on after its pod is deleted: for the sidecar, and for callers who have just found it."""
@@ -75,7 +73,7 @@ def registration_sidecar(
     }
     environment = {
         "CLIENT_URL": f"https://{naming.host(naming.clients)}:{HTTPS_PORT}",
-        "CONFIG_PATH": f"/api/v1/namespaces/{namespace}/configmaps/{naming.registration}",
+        "CONFIG_PATH": f"/api/v1/namespaces/{namespace}/configmaps/{naming.of(REGISTRATION)}",
         "ACCOUNT_DIR": _IDENTITY_DIR,
     }
     container: ContainerArgsDict = {

@@ -8,20 +8,45 @@ from typing import Any, NamedTuple
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap
 
-from consul_cluster.catalog.admission import mesh_spec, registering_spec, service_spec, validating_spec, workload_patch
-from consul_cluster.catalog.annotation_rules import errors, warnings
-from consul_cluster.catalog.mesh_rules import mesh_errors, mesh_warnings
-from consul_cluster.catalog.option_rules import option_errors, option_warnings
-from consul_cluster.catalog.service_rules import service_errors, service_warnings
-from consul_cluster.catalog.sidecar import Sidecar, registration_sidecar
-from consul_cluster.cluster import Cluster
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog.admission import (
+    mesh_spec,
+    registering_spec,
+    service_spec,
+    validating_spec,
+    workload_patch,
+)
+from consul_cluster.addons.catalog.annotation_rules import errors, warnings
+from consul_cluster.addons.catalog.mesh_rules import mesh_errors, mesh_warnings
+from consul_cluster.addons.catalog.name_owners import name_owners
+from consul_cluster.addons.catalog.names import REGISTRATION
+from consul_cluster.addons.catalog.option_rules import option_errors, option_warnings
+from consul_cluster.addons.catalog.service_rules import service_errors, service_warnings
+from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
-from consul_cluster.consul.name_owners import name_owners
 from consul_cluster.engine.hooks import hooked, resource_hook
-from consul_cluster.kubernetes.platform import MUTATING_POLICIES, VALIDATING_POLICIES, Api
+from consul_cluster.kubernetes.platform import Api
 from consul_cluster.network.services import Services
 from consul_cluster.settings import Settings, SettingsError
 from consul_cluster.trust.authority import Authority
+
+_ADMISSION_API = "admissionregistration.k8s.io/v1"
+
+MUTATING_POLICIES = Api(
+    _ADMISSION_API,
+    "MutatingAdmissionPolicy",
+    "register_pods",
+    "Use Kubernetes 1.36 or later, or remove the setting. From Kubernetes 1.30 on, you can instead list the pods' "
+    "ServiceAccounts in serviceLogins, and add the sidecar to the pods with consul_cluster.registration_sidecar: "
+    "docs/how-to/addons/applications.md, Without admission policies",
+)
+
+VALIDATING_POLICIES = Api(
+    _ADMISSION_API,
+    "ValidatingAdmissionPolicy",
+    "validate_services",
+    "Use Kubernetes 1.30 or later, or set it to false: docs/how-to/addons/services.md",
+)
 
 # An API server reads changed policies once a second, and no status says when: Kubernetes'
 # apiserver/pkg/admission/plugin/policy/generic/policy_source.go.
@@ -37,7 +62,7 @@ class MeshPods(NamedTuple):
 
 
 def create_registration(
-    cluster: Cluster,
+    cluster: AddOnCluster,
     authority: Authority,
     services: Services,
     mesh: MeshPods | None,
@@ -73,7 +98,7 @@ def create_registration(
     doubts = validating_spec(namespaces, hints, domain)
     _create_policy(cluster, "warnings", doubts, "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
-    last = _until_in_effect(naming.registration, after_health)
+    last = _until_in_effect(naming.of(REGISTRATION), after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
     if mesh:
         _create_policy(cluster, "mesh", mesh_spec(in_mesh, mesh.sidecar, mesh.annotations, domain), None, last)
@@ -82,7 +107,7 @@ def create_registration(
         known.apply(lambda metadata: _check_api(settings, MUTATING_POLICIES, *metadata))
 
 
-def create_service_policies(cluster: Cluster, services: Services, opts: pulumi.ResourceOptions) -> None:
+def create_service_policies(cluster: AddOnCluster, services: Services, opts: pulumi.ResourceOptions) -> None:
     """Create the policies that check the annotations of Services. A preview raises RunError if Kubernetes has none."""
     settings = cluster.settings
     if not settings.register_services or not settings.validate_services:
@@ -116,7 +141,7 @@ def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:
 
 
 def _create_config(
-    cluster: Cluster,
+    cluster: AddOnCluster,
     authority: Authority,
     services: Services,
     others: Mapping[str, pulumi.Input[str]],
@@ -129,16 +154,16 @@ def _create_config(
         "clients": pulumi.Output.all(*addresses).apply(lambda known: "".join(f"{address}\n" for address in known)),
         **others,
     }
-    name = cluster.naming.registration
+    name = cluster.naming.of(REGISTRATION)
     ConfigMap(name, metadata=cluster.metadata(name), data=data, opts=opts)
 
 
-def _create_role(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Output[Any]:
+def _create_role(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> pulumi.Output[Any]:
     """Let the ServiceAccounts of `client_namespaces` read the ConfigMap. Return the Role's metadata."""
     # Few clusters need this module, and its import takes time.
     from pulumi_kubernetes.rbac.v1 import Role, RoleBinding
 
-    name, group = cluster.naming.registration, "rbac.authorization.k8s.io"
+    name, group = cluster.naming.of(REGISTRATION), "rbac.authorization.k8s.io"
     role = Role(
         name,
         metadata=cluster.metadata(name),
@@ -159,7 +184,7 @@ def _create_role(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Outpu
 
 
 def _create_policy(
-    cluster: Cluster, purpose: str, spec: dict[str, Any], action: str | None, opts: pulumi.ResourceOptions
+    cluster: AddOnCluster, purpose: str, spec: dict[str, Any], action: str | None, opts: pulumi.ResourceOptions
 ) -> pulumi.Output[Any]:
     """Create a policy and its binding: a validating one with `action`, or else a mutating one. Return its metadata."""
     # pulumi-kubernetes has classes for mutating policies only from 4.31 on.

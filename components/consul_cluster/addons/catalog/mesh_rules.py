@@ -6,8 +6,7 @@ They use the variables of annotation_rules.py, and only functions of Kubernetes 
 import re
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, STATUS_PORT
-from consul_cluster.catalog.annotation_rules import (
+from consul_cluster.addons.catalog.annotation_rules import (
     ENVOY_RESOURCES,
     MESH,
     OPEN_PORTS,
@@ -18,7 +17,7 @@ from consul_cluster.catalog.annotation_rules import (
     joins_mesh,
     port_number,
 )
-from consul_cluster.catalog.cel import (
+from consul_cluster.addons.catalog.cel import (
     Part,
     annotation,
     annotation_rule,
@@ -29,6 +28,7 @@ from consul_cluster.catalog.cel import (
     rule,
     variable,
 )
+from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, STATUS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from consul_cluster.catalog.annotation_rules import (
+from consul_cluster.addons.catalog.annotation_rules import (
     CHANGES_PODS,
     CONTAINERS,
     OWN_ANNOTATIONS,
@@ -17,13 +17,13 @@ from consul_cluster.catalog.annotation_rules import (
     joins_mesh,
     pod_variables,
 )
-from consul_cluster.catalog.cel import Part, constant, variable
-from consul_cluster.catalog.containers import DESCRIPTION
-from consul_cluster.catalog.json_patches import extend, fitted, in_order, manifest, mutation, path_of
-from consul_cluster.catalog.mesh_patches import MESH_ADDITIONS, MESH_UPDATES, mesh_patches
-from consul_cluster.catalog.mesh_rules import mesh_variables
-from consul_cluster.catalog.service_rules import CHANGES_INSTANCES, service_variables
-from consul_cluster.catalog.sidecar import Sidecar
+from consul_cluster.addons.catalog.cel import Part, constant, variable
+from consul_cluster.addons.catalog.containers import DESCRIPTION
+from consul_cluster.addons.catalog.json_patches import extend, fitted, in_order, manifest, mutation, path_of
+from consul_cluster.addons.catalog.mesh_patches import MESH_ADDITIONS, MESH_UPDATES, mesh_patches
+from consul_cluster.addons.catalog.mesh_rules import mesh_variables
+from consul_cluster.addons.catalog.service_rules import CHANGES_INSTANCES, service_variables
+from consul_cluster.addons.catalog.sidecar import Sidecar
 
 
 def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:

@@ -6,7 +6,7 @@ They use only functions of Kubernetes 1.30: an error in them would hide the mess
 
 from collections.abc import Iterator
 
-from consul_cluster.catalog.cel import (
+from consul_cluster.addons.catalog.cel import (
     PREFIX,
     Part,
     annotation,
@@ -21,7 +21,7 @@ from consul_cluster.catalog.cel import (
     unknown_annotations,
     variable,
 )
-from consul_cluster.consul.name_owners import Owners, external_names
+from consul_cluster.addons.catalog.name_owners import Owners, external_names
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL

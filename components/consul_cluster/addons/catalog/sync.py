@@ -4,14 +4,14 @@ import json
 
 import pulumi
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog import SCRIPTS
+from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP
+from consul_cluster.addons.catalog.names import SYNC, SYNC_GUARD
+from consul_cluster.addons.catalog.sidecar import jq_program
+from consul_cluster.addons.catalog.sync_pods import SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.sidecar import SCRIPTS, jq_program
-from consul_cluster.catalog.sync_pods import SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
-from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import SYNC_GUARD
-from consul_cluster.consul.name_owners import MERGED_LOOKUP
-from consul_cluster.identity import SYNC
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
@@ -42,7 +42,7 @@ def sync_environment(naming: Naming, settings: Settings) -> dict[str, str]:
         for host, port in [host_and_port(address)]
     ]
     return {
-        "NODE": naming.sync,
+        "NODE": naming.of(SYNC),
         "GUARD": SYNC_GUARD,
         "NAMESPACES": " ".join(dict.fromkeys(settings.client_namespaces) if settings.register_services else ()),
         "EXTERNAL": json.dumps(external, separators=(",", ":")),
@@ -54,7 +54,7 @@ def sync_environment(naming: Naming, settings: Settings) -> dict[str, str]:
     }
 
 
-def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+def create_sync(cluster: AddOnCluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
     """Create the Deployment, if the settings ask for it. The update waits until the catalog is up to date."""
     naming, settings = cluster.naming, cluster.settings
     if not settings.syncs:
@@ -62,4 +62,4 @@ def create_sync(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulu
     rules = [SERVICES_RULE, SLICES_RULE] if settings.register_services else []
     environment, ready = sync_environment(naming, settings), [f"{task}.ok" for task in _TASKS]
     program = SyncProgram(SYNC, sync_command(), environment, _AUDIT_SECONDS, rules, ready, _ALL_AT_ONCE)
-    create_sync_pods(naming.sync, program, cluster, files, acl, opts)
+    create_sync_pods(naming.of(SYNC), program, cluster, files, acl, opts)

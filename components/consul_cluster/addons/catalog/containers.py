@@ -4,8 +4,8 @@ A container cannot read its pod's spec, so the admission policy copies these fie
 form of Kubernetes' API. CEL has no function that writes JSON. Each list has one item for each described container.
 """
 
+from consul_cluster.addons.catalog.cel import variable
 from consul_cluster.addons.mesh.names import ENVOY
-from consul_cluster.catalog.cel import variable
 
 DESCRIPTION = (
     variable("described", f"variables.containers.filter(each, each.name != '{ENVOY}')"),

@@ -5,6 +5,15 @@ import hashlib
 from consul_cluster.identity import AGENT
 from consul_cluster.naming import Naming
 
+REGISTRATION = "registration"
+"""The role of the ConfigMap that the sidecars of applications read, and of the Role that allows it."""
+
+SYNC = "sync"
+"""The role of the pods that register Services and external services. Their node in Consul has their name."""
+
+SYNC_GUARD = "consul-cluster/sync"
+"""The entry of the key-value store by which the pods of the sync notice each other's writes."""
+
 RUN_DIR = "/consul/run"
 """The folder that the sidecar shares with Envoy."""
 

@@ -7,11 +7,11 @@ from typing import Any
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 
+from consul_cluster.addons.catalog.names import SYNC_DIR
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.catalog.pod_layout import SYNC_DIR
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.jobs.script_job import Script, script_pod

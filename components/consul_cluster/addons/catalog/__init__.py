@@ -1,0 +1,6 @@
+"""How the pods and Services of other projects get into Consul's catalog. See README.md beside this file."""
+
+from pathlib import Path
+
+SCRIPTS = Path(__file__).with_name("scripts")
+"""The folder with the programs that run in pods."""

@@ -1,0 +1,100 @@
+"""The registration of pods and Services as an add-on."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import Any
+
+from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.catalog import SCRIPTS
+from consul_cluster.addons.catalog.annotated_services import AnnotatedServices, annotation_inquiry
+from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP, external_names, name_owners
+from consul_cluster.addons.catalog.names import SYNC, SYNC_GUARD
+from consul_cluster.addons.catalog.registration_objects import (
+    MUTATING_POLICIES,
+    VALIDATING_POLICIES,
+    create_registration,
+    create_service_policies,
+)
+from consul_cluster.addons.catalog.sync import create_sync
+from consul_cluster.changes.provider_kubectl import KubectlError
+from consul_cluster.changes.update import Update
+from consul_cluster.consul.acl_tokens import READ, WRITE_SERVICES, Token
+from consul_cluster.consul.agent_config import HTTPS_PORT
+from consul_cluster.contribution import AclStep, Contribution
+from consul_cluster.identity import SERVER
+from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, Connection, agent_pods, tcp, workload_pods
+from consul_cluster.monitoring.alert_rule import alert_rule, looked_up
+from consul_cluster.naming import Naming
+from consul_cluster.phases import HealthyCore
+from consul_cluster.settings import PROJECT, Settings
+
+
+class Catalog(AddOn):
+    """The sidecar that registers pods, the sync that registers Services, and the admission policies of both."""
+
+    def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
+        """Return what the policies and the sync need. Without a sync, the instances of an earlier one are removed."""
+        needs = {
+            MUTATING_POLICIES: settings.register_pods,
+            VALIDATING_POLICIES: settings.register_services and settings.validate_services,
+        }
+        external = external_names(name_owners(settings.service_logins, settings.external_services))
+        always = Contribution(
+            apis=[api for api, needed in needs.items() if needed],
+            inquiries=[annotation_inquiry(settings, {*external}, partial(_taken_names, external))],
+            # registerPods implies Kubernetes 1.36.
+            prefers_same_node=settings.register_pods,
+        )
+        if not settings.syncs:
+            environment = {"SYNC_NODE": naming.of(SYNC), "SYNC_GUARD": SYNC_GUARD}
+            return replace(always, acl_steps=[AclStep(SCRIPTS / "remove_synced.sh", environment)])
+        return replace(
+            always,
+            workloads=[naming.of(SYNC)],
+            connections=[*_sync_connections(naming, settings)],
+            tokens=[_sync_token(naming, settings)],
+            alerts=[_merged_name_alert(naming)],
+        )
+
+    def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
+        """Create the sync and the policies. With a mesh, that add-on creates the objects for pods."""
+        if not cluster.settings.mesh_namespaces:
+            create_registration(cluster, core.authority, core.services, None, core.opts, core.steps.next())
+        create_sync(cluster, core.files, core.acl, core.steps.next())
+        create_service_policies(cluster, core.services, core.opts)
+
+
+def _sync_token(naming: Naming, settings: Settings) -> Token:
+    own = f'node "{naming.of(SYNC)}" {{ policy = "write" }}\nkey "{SYNC_GUARD}" {{ policy = "write" }}\n'
+    return Token(SYNC, settings.agent_keys, f"node_prefix {READ}{own}{WRITE_SERVICES}", mounted=True)
+
+
+def _sync_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    sync = workload_pods(naming, naming.of(SYNC))
+    yield sync, agent_pods(naming, SERVER), tcp(HTTPS_PORT)
+    if settings.register_services:
+        yield sync, ANYBODY, KUBERNETES_API
+
+
+def _taken_names(external: Sequence[str], annotated: AnnotatedServices) -> Iterator[str]:
+    """Yield a warning for each external service whose name pods have too."""
+    for name in external:
+        if not isinstance(annotated, KubectlError) and name in annotated:
+            yield (
+                f"{PROJECT}:externalServices.{name}: pods use this name too, and Kubernetes will refuse new ones. "
+                f"Choose another name. If they are one service, add NAMESPACE/{name} to serviceLogins"
+            )
+
+
+def _merged_name_alert(naming: Naming) -> dict[str, Any]:
+    return alert_rule(
+        naming,
+        "ConsulNameInSeveralNamespaces",
+        f"count({looked_up(naming, MERGED_LOOKUP)})",
+        minutes=5,
+        severity="warning",
+        summary="a namespace uses the service name of another one, or of externalServices, so calls reach either",
+        action="`consul-cluster status` names the service. Rename it, or list its owners in serviceLogins.",
+        page="commands/catalog/services",
+    )
