@@ -6,12 +6,16 @@ from pathlib import Path
 from typing import Any, NamedTuple, cast
 
 from consul_cluster.consul.acl_tokens import Token
+from consul_cluster.consul.agent_config import ACL_DIR
 from consul_cluster.kubernetes.connections import Connection
 from consul_cluster.kubernetes.platform import Api
 from consul_cluster.settings import Problem
 
 WARNING_SECONDS = 0.95
 """How long to wait for an answer that can only cause a warning. It takes a moment to end kubectl."""
+
+STEP_FILES_DIR = f"{ACL_DIR}/policies"
+"""Where the ACL Job has the files of its steps."""
 
 
 class AclStep(NamedTuple):

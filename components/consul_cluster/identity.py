@@ -41,9 +41,6 @@ SNAPSHOT = "snapshot"
 LOGOUT = "logout"
 """The role of the CronJob that deletes the tokens of dead pods, which has an ACL token like an agent."""
 
-PEER_WATCH = "peer-watch"
-"""The roles of a gateway, and of the pod that watches the peers. Each has an ACL token like an agent."""
-
 
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""
@@ -56,3 +53,8 @@ def selector(labels: Mapping[str, str]) -> str:
 
 REVISION_ANNOTATION = f"{PROJECT}/revision"
 """The annotation of the agents' StatefulSets and DaemonSet with the hash of their declared spec."""
+
+MARK = {"managed-by": PROJECT}
+"""The Meta of what the stack writes to Consul. The ACL Job changes and deletes only what has it."""
+
+MARK_TEXT = "=".join(*MARK.items())

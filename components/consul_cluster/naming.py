@@ -125,11 +125,6 @@ class Naming:
         return f"{self.name}-snapshot-test"
 
     @property
-    def peer_watch(self) -> str:
-        """Return the name of the Deployment that looks for silent peers, and of its ServiceAccount."""
-        return f"{self.name}-peer-watch"
-
-    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -164,7 +159,6 @@ class Naming:
             self.acl: settings.acl_enabled,
             self.snapshot: settings.snapshot_schedule,
             self.snapshot_test: settings.snapshot_schedule,
-            self.peer_watch: settings.watches_peers,
             self.logout: settings.has_logins,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]

@@ -31,7 +31,6 @@ from consul_cluster.evidence import Evidence, gather_evidence, has_host, has_suc
 from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
-from consul_cluster.jobs.peer_watch import create_peer_watch
 from consul_cluster.jobs.preflight import create_preflight
 from consul_cluster.jobs.snapshots import (
     SnapshotScripts,
@@ -246,7 +245,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
     create_cluster_dns(cluster, base.services, steps.next(healthy))
-    create_peer_watch(cluster, agents.files, acl, steps.next(healthy))
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
     routed = has_host(ingress, cluster.settings.ingress_host)

@@ -10,7 +10,8 @@ import pytest
 import yaml
 
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, MARK, entries_file
+from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, entries_file
+from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import shell

@@ -11,15 +11,15 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
+from consul_cluster.addons.peering.prepared_queries import queries_file
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, MARK
-from consul_cluster.consul.prepared_queries import queries_file
-from consul_cluster.identity import PEER_WATCH
+from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
+from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import read_program, shell
 from consul_cluster.naming import Naming
-from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.graph import development

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, PEER_WATCH, SERVER, SNAPSHOT
+from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER, SNAPSHOT
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -125,10 +125,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.chart_namespace:
         # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
         yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {READ}')
-    if settings.watches_peers:
-        # An ACL rule cannot be limited to the services of a peer.
-        services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
-        yield Token(PEER_WATCH, agents, f'node_prefix {READ}{services}peering = "read"\n', mounted=True)
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

@@ -8,7 +8,8 @@ from typing import Any, NamedTuple
 from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries, routed_calls
 from consul_cluster.addons.gateways.http_routes import with_route_defaults
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
-from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.addons.peering.prepared_queries import failover_targets
+from consul_cluster.identity import AGENT, MARK
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem, Settings
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
@@ -26,11 +27,6 @@ from consul_cluster.settings.mesh_rule_settings import (
 )
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
-
-MARK = {"managed-by": PROJECT}
-"""The Meta of the stack's entries and peerings. The Job changes and deletes only those that have it."""
-
-MARK_TEXT = "=".join(*MARK.items())
 
 ENTRIES_FILE = "entries"
 """The key of the ACL Job's ConfigMap with the entries."""
@@ -75,12 +71,6 @@ def mesh_entries(settings: Settings) -> list[ConfigEntry]:
         entries.append({"Kind": EXPORTS, "Name": ONLY_NAMES[EXPORTS], "Services": services})
     entries.sort(key=lambda entry: (KINDS.index(entry["Kind"]), entry["Name"]))
     return [_with(entry, "Meta", MARK) for entry in entries]
-
-
-def failover_targets(settings: Settings) -> dict[str, dict[str, Any]]:
-    """Return the stanza with the peers of each service in `failover`, as resolvers and prepared queries have it."""
-    failover = sorted(settings.failover.items())
-    return {name: {"Targets": [{"Peer": peer} for peer in peers]} for name, peers in failover if peers}
 
 
 def _source(caller: str) -> dict[str, str]:

@@ -22,10 +22,10 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED, MARK_TEXT
-from consul_cluster.consul.prepared_queries import QUERIES_FILE
+from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED
 from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
+from consul_cluster.identity import MARK_TEXT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
@@ -52,9 +52,6 @@ def entries_environment(settings: Settings, running_image: str = "") -> dict[str
         "REFUSED": str(ENTRIES_REFUSED),
         "DATACENTER": settings.datacenter,
         "TRIAL_IP": "127.0.0.1",
-        "QUERIES": f"{ACL_DIR}/policies/{QUERIES_FILE}",
-        "PEERING": "off" if settings.switches_off("peering") else "on",
-        "PEERS": " ".join(settings.peers),
     }
 
 
@@ -92,11 +89,7 @@ def create_acl_job(
         **entries_environment(settings, cluster.update.confirmed.get("image", "")),
         **{name: value for step in steps for name, value in step.environment.items()},
     }
-    programs = [
-        "apply_acls.sh",
-        "apply_entries.sh",
-        "apply_peers.sh",
-    ]
+    programs = ["apply_acls.sh", "apply_entries.sh"]
     secrets = {"tokens": acl.job}
     if settings.has_logins:
         secrets["reviewer"] = reviewer = create_reviewer(cluster, opts)

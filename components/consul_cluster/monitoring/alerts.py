@@ -10,7 +10,7 @@ from typing import Any
 
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.identity import DAEMON_SET
-from consul_cluster.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
+from consul_cluster.monitoring.alert_rule import alert_rule, pod_matchers
 from consul_cluster.naming import Naming
 from consul_cluster.quorum import tolerated_losses
 from consul_cluster.settings import Settings, quantity
@@ -41,7 +41,6 @@ def alert_rules(
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
     alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings)]
     alerts += _snapshot_alerts(naming, settings)
-    alerts += (_peer_alert(naming, peer) for peer in settings.peers)
     alerts += others
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
@@ -220,23 +219,6 @@ def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, A
         f"({naming.snapshot}) and test it ({naming.snapshot_test}).",
         page="commands/snapshot",
     )
-
-
-def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
-    servers = pod_matchers(naming, naming.name)
-    # jobs/scripts/watch_peers.sh makes these lookups. Consul's own metric is wrong: docs/adr/0042-peering.md.
-    lookups = looked_up(naming, f"peer_{peer}_is_connected")
-    rule = alert_rule(
-        naming,
-        "ConsulPeerSilent",
-        f"count(consul_server_isLeader{{{servers}}} == 1) unless count({lookups})",
-        minutes=2,
-        severity="warning",
-        summary=f"the peer {peer} is not connected, so what is known here about its instances may be wrong",
-        action="Run `consul-cluster status` for both stacks. If both run, repair the peering: `consul-cluster peer`.",
-        page="docs/east-west/cluster-peering",
-    )
-    return rule | {"labels": rule["labels"] | {"peer": peer}}
 
 
 def _has_clients(settings: Settings) -> bool:

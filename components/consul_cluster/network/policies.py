@@ -19,7 +19,7 @@ from consul_cluster.consul.agent_config import (
     SERVER_TLS_PORTS,
 )
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, DNS_NAMESPACE, NAME_LABEL, SERVER
+from consul_cluster.identity import CLIENT, DNS_NAMESPACE, SERVER
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
@@ -123,22 +123,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     if settings.snapshot_port:
         yield snapshot + snapshot_test, ANYBODY, tcp(settings.snapshot_port)
     yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
-    yield from _peer_connections(naming, settings)
     yield from added.connections
-
-
-def _peer_connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
-    """Yield the connections of the servers with those of peers, and of the pod that watches."""
-    servers = with_labels(naming.labels(SERVER))
-    (any_servers,) = with_labels({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
-    peers = settings.peers.values()
-    near: Peers = [{**each, **any_servers} for each in in_namespaces(peer.namespace for peer in peers)]
-    remote = near + in_addresses(dict.fromkeys(address for peer in peers for address in peer.addresses))
-    # Either side may be the one that dials.
-    yield remote, servers, tcp(GRPC_TLS_PORT)
-    yield servers, remote, tcp(GRPC_TLS_PORT)
-    if settings.watches_peers:
-        yield with_labels(naming.workload_labels(naming.peer_watch)), servers, tcp(HTTPS_PORT)
 
 
 def scrapers(settings: Settings) -> Peers:

@@ -107,7 +107,7 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
         _create_dns(cluster, opts),
         _create_client_api(cluster, added, opts),
     )
-    balanced = _create_load_balanced(cluster, opts)
+    balanced = _create_load_balanced(cluster, added, opts)
     return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns)
 
 
@@ -205,11 +205,11 @@ def _create_client_api(cluster: Cluster, added: Contribution, opts: pulumi.Resou
     return Service(naming.client_api, metadata=metadata, spec=spec, opts=opts)
 
 
-def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dict[str, Service]:
+def _create_load_balanced(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> dict[str, Service]:
     """Create a Service of type LoadBalancer for each server, with the server's address in `serverAddresses`."""
     services: dict[str, Service] = {}
     servers = cluster.naming.server_pods(cluster.settings.server_replicas)
-    for_peers = [GRPC_SERVICE_PORT] if cluster.settings.peers else []
+    grpc = [GRPC_SERVICE_PORT] if added.exposes_grpc else []
     for server, address in zip(servers, cluster.settings.server_addresses, strict=False):
         name = _load_balancer(server)
         services[server] = Service(
@@ -222,7 +222,7 @@ def _create_load_balanced(cluster: Cluster, opts: pulumi.ResourceOptions) -> dic
                 "external_traffic_policy": "Local",
                 "publish_not_ready_addresses": True,
                 "selector": _pod_of(cluster, SERVER, server),
-                "ports": [*_named_ports(_MEMBER_PORTS, load_balanced=True), *for_peers],
+                "ports": [*_named_ports(_MEMBER_PORTS, load_balanced=True), *grpc],
             },
             opts=opts,
         )

@@ -14,9 +14,6 @@ from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import Label, OptionalLabel, SettingsModel, distinct, only
 
-HEARTBEAT_SECONDS = 35
-"""For how long a heartbeat shows that a peer is connected. A peer sends one every 15 s."""
-
 # They are one environment variable of a Job, and each has an alert.
 _MOST_PEERS = 100
 

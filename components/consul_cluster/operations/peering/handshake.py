@@ -6,7 +6,7 @@ from functools import partial
 from typing import Any
 
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
-from consul_cluster.consul.mesh_entries import MARK
+from consul_cluster.identity import MARK
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, dials, peer_states

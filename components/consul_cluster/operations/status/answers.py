@@ -12,6 +12,7 @@ from typing import Any
 from consul_cluster.addons.catalog.names import SYNC, pods_service
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
 from consul_cluster.addons.mesh.names import MESH_SYNC
+from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
@@ -150,7 +151,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
             f"with kubectl config use-context CONTEXT, or run pulumi up --stack {stack}"
         )
     syncs = (naming.of(SYNC), naming.of(MESH_SYNC), naming.of(RULES_SYNC))
-    beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.peer_watch, *syncs)
+    beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.of(PEER_WATCH), *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
     workload_problems += missing.result()

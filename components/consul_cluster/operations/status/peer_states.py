@@ -5,9 +5,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from typing import Any
 
+from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.json_model import JsonModel
-from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 
 ACTIVE = "ACTIVE"
 

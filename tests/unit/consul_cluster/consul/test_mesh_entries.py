@@ -6,7 +6,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.consul.mesh_entries import MARK, entries_file, mentions, mesh_entries, unusable_entries
+from consul_cluster.consul.mesh_entries import entries_file, mentions, mesh_entries, unusable_entries
+from consul_cluster.identity import MARK
 from consul_cluster.naming import Naming
 from tests.support.graph import PEERS, declare, development
 

@@ -2,22 +2,21 @@
 
 import pulumi
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.peering import SCRIPTS
+from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
-from consul_cluster.identity import PEER_WATCH
-from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, script_pod
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.settings.peer_settings import HEARTBEAT_SECONDS
 
 
-def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
+def create_peer_watch(cluster: AddOnCluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:
     """Create the Deployment, if the settings ask for it."""
     naming, settings = cluster.naming, cluster.settings
     if not settings.watches_peers:
@@ -36,7 +35,7 @@ def create_peer_watch(cluster: Cluster, files: AgentFiles, acl: Acl | None, opts
         volumes=[*token_volumes(acl, PEER_WATCH), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
         mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
     )
-    name = naming.peer_watch
+    name = naming.of(PEER_WATCH)
     create_deployment(
         name,
         cluster.metadata(name),

@@ -1,0 +1,95 @@
+"""Cluster peering as an add-on."""
+
+from collections.abc import Iterator
+from typing import Any
+
+from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.peering import SCRIPTS
+from consul_cluster.addons.peering.names import PEER_WATCH
+from consul_cluster.addons.peering.peer_watch import create_peer_watch
+from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries_file
+from consul_cluster.changes.update import Update
+from consul_cluster.consul.acl_tokens import READ, Token
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
+from consul_cluster.identity import AGENT, COMPONENT_LABEL, NAME_LABEL, SERVER
+from consul_cluster.kubernetes.connections import (
+    Connection,
+    Peers,
+    agent_pods,
+    in_addresses,
+    in_namespaces,
+    tcp,
+    with_labels,
+    workload_pods,
+)
+from consul_cluster.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
+from consul_cluster.naming import Naming
+from consul_cluster.phases import HealthyCore
+from consul_cluster.settings import Settings
+
+
+class Peering(AddOn):
+    """The connections to peers, the queries for failover, and the pod that looks for silent peers."""
+
+    def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
+        """Return what peers need, and the step that ends the peerings which are no longer declared."""
+        return Contribution(
+            workloads=[naming.of(PEER_WATCH)] if settings.watches_peers else [],
+            connections=[*_connections(naming, settings)] if settings.peers else [],
+            exposes_grpc=bool(settings.peers),
+            tokens=[_watch_token(settings)] if settings.watches_peers else [],
+            acl_steps=[peers_step(settings)],
+            alerts=[_peer_alert(naming, peer) for peer in settings.peers],
+        )
+
+    def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
+        """Create the pod that looks for silent peers."""
+        create_peer_watch(cluster, core.files, core.acl, core.steps.next())
+
+
+def peers_step(settings: Settings) -> AclStep:
+    """Return the step of the ACL Job that ends peerings, and writes the queries."""
+    environment = {
+        "QUERIES": f"{STEP_FILES_DIR}/{QUERIES_FILE}",
+        "PEERING": "off" if settings.switches_off("peering") else "on",
+        "PEERS": " ".join(settings.peers),
+    }
+    return AclStep(SCRIPTS / "apply_peers.sh", environment, {QUERIES_FILE: queries_file(settings)})
+
+
+def _watch_token(settings: Settings) -> Token:
+    # An ACL rule cannot be limited to the services of a peer.
+    services = 'service_prefix "" { policy = "write" }\n' if settings.peer_silence_seconds else ""
+    return Token(PEER_WATCH, settings.agent_keys, f'node_prefix {READ}{services}peering = "read"\n', mounted=True)
+
+
+def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+    """Yield the connections of the servers with those of peers, and of the pod that watches."""
+    servers = agent_pods(naming, SERVER)
+    (any_servers,) = with_labels({NAME_LABEL: AGENT, COMPONENT_LABEL: SERVER})
+    peers = settings.peers.values()
+    near: Peers = [{**each, **any_servers} for each in in_namespaces(peer.namespace for peer in peers)]
+    remote = near + in_addresses(dict.fromkeys(address for peer in peers for address in peer.addresses))
+    # Either side may be the one that dials.
+    yield remote, servers, tcp(GRPC_TLS_PORT)
+    yield servers, remote, tcp(GRPC_TLS_PORT)
+    if settings.watches_peers:
+        yield workload_pods(naming, naming.of(PEER_WATCH)), servers, tcp(HTTPS_PORT)
+
+
+def _peer_alert(naming: Naming, peer: str) -> dict[str, Any]:
+    servers = pod_matchers(naming, naming.name)
+    # scripts/watch_peers.sh makes these lookups. Consul's own metric is wrong: docs/adr/0042-peering.md.
+    lookups = looked_up(naming, f"peer_{peer}_is_connected")
+    rule = alert_rule(
+        naming,
+        "ConsulPeerSilent",
+        f"count(consul_server_isLeader{{{servers}}} == 1) unless count({lookups})",
+        minutes=2,
+        severity="warning",
+        summary=f"the peer {peer} is not connected, so what is known here about its instances may be wrong",
+        action="Run `consul-cluster status` for both stacks. If both run, repair the peering: `consul-cluster peer`.",
+        page="docs/east-west/cluster-peering",
+    )
+    return rule | {"labels": rule["labels"] | {"peer": peer}}
