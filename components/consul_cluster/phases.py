@@ -22,7 +22,7 @@ from consul_cluster.agents.token_secrets import Acl, create_acl, declared_access
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
-from consul_cluster.consul.acl_tokens import METRICS, Token, all_tokens
+from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution
 from consul_cluster.dns.cluster_dns import create_cluster_dns
 from consul_cluster.engine.failures import Failure
@@ -43,7 +43,6 @@ from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
-from consul_cluster.monitoring.prometheus_objects import create_monitoring
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import Services, create_services
@@ -241,7 +240,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
     tokens = acl.current_secret_ids() if acl else None
     issued = known_after(agents.acl_jobs, tokens) if tokens is not None else None
-    create_monitoring(cluster, authority, issued[METRICS] if issued is not None else None, base.added.alerts, opts)
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
     create_cluster_dns(cluster, base.services, steps.next(healthy))

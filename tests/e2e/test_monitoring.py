@@ -12,8 +12,8 @@ import pytest
 import yaml
 from cryptography import x509
 
-from consul_cluster.monitoring.alerts import alert_rules
-from consul_cluster.monitoring.dashboard import dashboard_model
+from consul_cluster.addons.monitoring.alerts import alert_rules
+from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from tests.support.consul import Consul

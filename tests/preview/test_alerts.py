@@ -14,8 +14,8 @@ from typing import Any
 import pytest
 import yaml
 
-from consul_cluster.monitoring.alerts import alert_rules
-from consul_cluster.monitoring.dashboard import dashboard_model
+from consul_cluster.addons.monitoring.alerts import alert_rules
+from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from tools import toolchain

@@ -9,6 +9,7 @@ from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog.add_on import Catalog
 from consul_cluster.addons.gateways.add_on import Gateways
 from consul_cluster.addons.mesh.add_on import Mesh
+from consul_cluster.addons.monitoring.add_on import Monitoring
 from consul_cluster.addons.peering.add_on import Peering
 from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.changes.update import Update
@@ -21,6 +22,7 @@ from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     # ADD
+    Monitoring,
     Peering,
     Catalog,
     Mesh,

@@ -92,15 +92,6 @@ _PORTS: dict[str, ContainerPortArgsDict] = {
     "dns-tcp": {"container_port": agent_config.DNS_PORT},
 }
 
-# The usual relabelling rules of Prometheus read these annotations. Prometheus also needs the CA certificate and the
-# metrics token.
-_SCRAPE = {
-    "prometheus.io/scrape": "true",
-    "prometheus.io/scheme": "https",
-    "prometheus.io/port": str(agent_config.HTTPS_PORT),
-    "prometheus.io/path": agent_config.METRICS_PATH,
-    "prometheus.io/param_format": "prometheus",
-}
 
 _ADDRESS_MOUNT: VolumeMountArgsDict = {"name": "addresses", "mount_path": agent_config.ADDRESS_DIR, "read_only": True}
 
@@ -165,8 +156,6 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
         },
     }
     metadata: ObjectMetaArgsDict = {"labels": labels}
-    if settings.monitoring == "annotations":
-        metadata["annotations"] = _SCRAPE
     if role.annotations:
         metadata["annotations"] = role.annotations
     containers = [_container(settings, role), *sidecars(settings)]

@@ -71,12 +71,6 @@ class Api(NamedTuple):
         return f"{kubernetes} has no {self.kind} in {self.group_version}. {self.remedy}"
 
 
-_SERVICE_MONITORS = Api(
-    "monitoring.coreos.com/v1",
-    "ServiceMonitor",
-    "monitoring",
-    "Install the Prometheus Operator, or set it to annotations: docs/how-to/addons/monitoring.md",
-)
 _CERTIFICATES = Api("cert-manager.io/v1", "Certificate", "ca_issuers", "Install cert-manager: docs/how-to/own-ca.md")
 
 
@@ -93,8 +87,6 @@ class Platform:
 
 def needed_apis(settings: Settings) -> Iterator[Api]:
     """Yield the APIs that these settings need."""
-    if settings.monitoring == "operator":
-        yield _SERVICE_MONITORS
     if any(str(generation) in settings.ca_issuers for generation in settings.ca_keys):
         yield _CERTIFICATES
 

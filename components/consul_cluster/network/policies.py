@@ -24,7 +24,6 @@ from consul_cluster.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
     Connection,
-    Peers,
     in_addresses,
     in_namespaces,
     tcp,
@@ -122,14 +121,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     yield snapshot, servers, tcp(HTTPS_PORT)
     if settings.snapshot_port:
         yield snapshot + snapshot_test, ANYBODY, tcp(settings.snapshot_port)
-    yield scrapers(settings), servers + clients, tcp(HTTPS_PORT)
     yield from added.connections
-
-
-def scrapers(settings: Settings) -> Peers:
-    """Return from where Prometheus calls; nothing without `monitoring_namespace`. Pure."""
-    prometheus = in_namespaces([settings.monitoring_namespace])
-    return prometheus and [*prometheus, *in_addresses(settings.node_addresses)]
 
 
 def policy_specs(naming: Naming, settings: Settings, added: Contribution) -> dict[str, NetworkPolicySpecArgsDict]:

@@ -11,6 +11,7 @@ from consul_cluster.addons.gateways.names import (
     gateway_token,
 )
 from consul_cluster.addons.mesh.names import MESH_PORT, STATUS_PORT
+from consul_cluster.addons.monitoring.prometheus_objects import scrapers
 from consul_cluster.consul.acl_tokens import READ, READ_CATALOG, Token
 from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
 from consul_cluster.identity import CLIENT, SERVER
@@ -26,7 +27,6 @@ from consul_cluster.kubernetes.connections import (
     workload_pods,
 )
 from consul_cluster.naming import Naming
-from consul_cluster.network.policies import scrapers
 from consul_cluster.settings import Settings
 from consul_cluster.settings.catalog_settings import host_and_port
 from consul_cluster.settings.kubernetes_syntax import is_ip

@@ -25,6 +25,7 @@ from consul_cluster.addons.mesh.names import (
 )
 from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
+from consul_cluster.addons.monitoring.alert_rule import alert_rule
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
@@ -41,7 +42,6 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.monitoring.alert_rule import alert_rule
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT, Settings

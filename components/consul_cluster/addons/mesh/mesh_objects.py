@@ -23,13 +23,12 @@ from consul_cluster.addons.mesh.names import (
     STATUS_PORT,
     XDS,
 )
+from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, scrapers
 from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
 from consul_cluster.kubernetes.namespace import ensure_namespace
-from consul_cluster.monitoring.prometheus_objects import OPERATOR_API
 from consul_cluster.naming import Naming
-from consul_cluster.network.policies import scrapers
 from consul_cluster.network.services import GRPC_SERVICE_PORT, service_metadata
 from consul_cluster.settings import Settings
 

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
 from consul_cluster.addons.peering import SCRIPTS
 from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.peering.peer_watch import create_peer_watch
@@ -23,7 +24,6 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import Settings

@@ -6,11 +6,11 @@ from typing import Any
 
 from cryptography import x509
 
+from consul_cluster.addons.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.kubernetes.pod_state import READY, pod_state
-from consul_cluster.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import container_of_agent
 from consul_cluster.operations.status.answers import AgentAnswer, Answers

@@ -8,10 +8,10 @@ import pytest
 import yaml
 from pulumi.runtime.rpc import unwrap_rpc_secret
 
+from consul_cluster.addons.monitoring.alerts import alert_rules
+from consul_cluster.addons.monitoring.dashboard import dashboard_model
+from consul_cluster.addons.monitoring.prometheus_objects import RULES_FILE
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.monitoring.alerts import alert_rules
-from consul_cluster.monitoring.dashboard import dashboard_model
-from consul_cluster.monitoring.prometheus_objects import RULES_FILE
 from consul_cluster.naming import Naming
 from tests.support.graph import CA_EXPIRY, PASSWORD, Inputs, Recorder, declare, development, production
 

@@ -10,13 +10,15 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.core.v1 import ConfigMap
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.monitoring.alerts import alert_rules
+from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, METRICS_PATH
 from consul_cluster.identity import CLIENT, SERVER
+from consul_cluster.kubernetes.connections import Peers, in_addresses, in_namespaces
 from consul_cluster.kubernetes.immutable import create_secret
-from consul_cluster.monitoring.alerts import alert_rules
-from consul_cluster.monitoring.dashboard import dashboard_model
 from consul_cluster.naming import Naming
+from consul_cluster.settings import Settings
 from consul_cluster.trust.authority import Authority
 
 # https://prometheus-operator.dev/docs/api-reference/api/
@@ -34,7 +36,7 @@ _DASHBOARD_LABELS = {"grafana_dashboard": "1"}
 
 
 def create_monitoring(
-    cluster: Cluster,
+    cluster: AddOnCluster,
     authority: Authority,
     token: pulumi.Output[str] | None,
     others: Sequence[Mapping[str, Any]],
@@ -103,7 +105,7 @@ def _create_custom_resource(
 
 def _create_config_map(
     name: str,
-    cluster: Cluster,
+    cluster: AddOnCluster,
     data: dict[str, pulumi.Input[str]],
     labels: dict[str, str],
     opts: pulumi.ResourceOptions,
@@ -111,3 +113,9 @@ def _create_config_map(
     """Create a ConfigMap with a fixed name, which other tools refer to."""
     metadata = cluster.metadata(name)
     ConfigMap(name, metadata={**metadata, "labels": cluster.naming.labels() | labels}, data=data, opts=opts)
+
+
+def scrapers(settings: Settings) -> Peers:
+    """Return from where Prometheus calls; nothing without `monitoring_namespace`. Pure."""
+    prometheus = in_namespaces([settings.monitoring_namespace])
+    return prometheus and [*prometheus, *in_addresses(settings.node_addresses)]
