@@ -84,7 +84,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
             checked = phases.check_servers(base, add_ons.create_checks(base, steps.next()), failure, steps)
             prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
             agents = phases.run_agents(base, checked, prepared, steps)
-            healthy = phases.check_health(base, prepared, agents, steps)
+            healthy = phases.check_health(base, agents, steps)
             parts = phases.open_up(base, agents, healthy, steps)
             add_ons.create(phases.healthy_core(base, agents, healthy, steps))
         self._checks = [

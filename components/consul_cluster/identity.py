@@ -35,8 +35,6 @@ DAEMON_SET = "DaemonSet"
 HEALTH = "health"
 """The role of the health check, which has an ACL token like an agent."""
 
-SNAPSHOT = "snapshot"
-"""The role of the CronJob that saves snapshots, which has an ACL token like an agent."""
 
 LOGOUT = "logout"
 """The role of the CronJob that deletes the tokens of dead pods, which has an ACL token like an agent."""

@@ -115,16 +115,6 @@ class Naming:
         return f"{self.name}-agent-acl"
 
     @property
-    def snapshot(self) -> str:
-        """Return the name of the Job and the CronJob that save snapshots, and of their ServiceAccount."""
-        return f"{self.name}-snapshot"
-
-    @property
-    def snapshot_test(self) -> str:
-        """Return the name of the CronJob that tests the last snapshot, and of its ServiceAccount and NetworkPolicy."""
-        return f"{self.name}-snapshot-test"
-
-    @property
     def dns_service(self) -> str:
         """Return the name of the Service for the agents' DNS."""
         return f"{self.name}-dns"
@@ -157,8 +147,6 @@ class Naming:
         """Return the names of the workloads beside the agents: Jobs, CronJobs and Deployments."""
         optional = {
             self.acl: settings.acl_enabled,
-            self.snapshot: settings.snapshot_schedule,
-            self.snapshot_test: settings.snapshot_schedule,
             self.logout: settings.has_logins,
         }
         return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]

@@ -32,12 +32,6 @@ from consul_cluster.jobs.acl_job import create_acl_job
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
-from consul_cluster.jobs.snapshots import (
-    SnapshotScripts,
-    create_snapshot_cron_jobs,
-    create_snapshot_job,
-    create_snapshot_scripts,
-)
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
 from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
@@ -80,7 +74,6 @@ class Foundation:
     services: Services
     files: AgentFiles
     acl: Acl | None
-    snapshots: SnapshotScripts | None
     opts: pulumi.ResourceOptions
 
 
@@ -96,11 +89,10 @@ class Checked:
 
 @dataclass(frozen=True)
 class Prepared:
-    """What the running servers do before they change, if anything. A resource with `opts` waits for the tokens."""
+    """What the running servers do before they change, if anything."""
 
     acl_jobs: Sequence[Job]
     files: AgentFiles
-    opts: pulumi.ResourceOptions
 
 
 @dataclass(frozen=True)
@@ -159,14 +151,13 @@ def lay_foundation(
     services = create_services(cluster, added, opts)
     files = create_agent_files(cluster, added, secrets, opts)
     acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, added.acl_steps, opts)
-    snapshots = create_snapshot_scripts(cluster, acl, keys, opts)
     create_disruption_budgets(cluster, opts)
     steps.done(
         *create_service_accounts(cluster, added.workloads, opts),
         *create_network_policies(cluster, added, opts),
         *fill_secrets(cluster, files, authority, certificates, keys, opts),
     )
-    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, snapshots, opts)
+    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, opts)
 
 
 def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
@@ -183,7 +174,10 @@ def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, ste
 def prepare(
     base: Foundation, checked: Checked, others: Callable[[pulumi.ResourceOptions], Sequence[Job]], steps: Steps
 ) -> Prepared:
-    """Give the agents their tokens and files. Running servers first create new tokens, and save a snapshot."""
+    """Give the agents their tokens and files. Running servers first create new tokens.
+
+    They also answer the Jobs of add-ons, which `others` creates.
+    """
     cluster, prepares = base.cluster, base.cluster.update.prepares
     watched = checked.failure.watched
     acl_jobs = (
@@ -192,14 +186,12 @@ def prepare(
         else []
     )
     steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
-    opts = steps.next()
-    saved = create_snapshot_job(cluster, base.files, base.snapshots, [], watched(opts)) if prepares else []
-    saved += others(opts)
+    saved = others(steps.next())
     start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
     runs = cluster.update.healthy and cluster.update.running_servers
     guarded = checked.guard.config(base.opts) if runs else base.opts
-    return Prepared(acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], guarded), opts)
+    return Prepared(acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], guarded))
 
 
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
@@ -219,8 +211,8 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     return Agents(servers, files, expected, acl_jobs, evidence)
 
 
-def check_health(base: Foundation, prepared: Prepared, agents: Agents, steps: Steps) -> pulumi.Stash:
-    """Run the health check, and then save snapshots. Return the mark of a healthy cluster."""
+def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash:
+    """Run the health check. Return the mark of a healthy cluster."""
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
     job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
     opts = protected(steps.next(job), when=settings.production)
@@ -229,9 +221,6 @@ def check_health(base: Foundation, prepared: Prepared, agents: Agents, steps: St
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
     # would wait for a leader.
     mark_formed(cluster, steps.next(healthy))
-    create_snapshot_cron_jobs(cluster, files, base.snapshots, steps.next(healthy))
-    if not cluster.update.prepares:
-        create_snapshot_job(cluster, files, base.snapshots, [healthy], prepared.opts)
     return healthy
 
 

@@ -30,11 +30,6 @@ def warnings(
     if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
         yield warning
     yield from expiring_cas(given, now + timedelta(hours=settings.certificate_renewal_hours))
-    if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
-        yield (
-            f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
-            f"an alert about their age would fire. Set {hours + 1} or more"
-        )
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"
     if update.starts_over:

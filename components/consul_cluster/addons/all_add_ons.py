@@ -11,6 +11,7 @@ from consul_cluster.addons.gateways.add_on import Gateways
 from consul_cluster.addons.mesh.add_on import Mesh
 from consul_cluster.addons.monitoring.add_on import Monitoring
 from consul_cluster.addons.peering.add_on import Peering
+from consul_cluster.addons.snapshots.add_on import Snapshots
 from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
@@ -22,6 +23,7 @@ from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     # ADD
+    Snapshots,
     Monitoring,
     Peering,
     Catalog,

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER, SNAPSHOT
+from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import generation_name
@@ -115,10 +115,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     # The health check deletes removed clients from the catalog.
     nodes = f"node_prefix {READ}node_prefix {write_clients}"
     yield Token(HEALTH, agents, f'{nodes}agent_prefix {READ}operator = "write"\nkeyring = "write"\n', mounted=True)
-    if settings.snapshot_schedule:
-        # A snapshot contains all tokens, so Consul gives it only to a token that may change them:
-        # https://developer.hashicorp.com/consul/api-docs/snapshot#generate-snapshot
-        yield Token(SNAPSHOT, agents, 'acl = "write"\n', mounted=True)
     if settings.has_logins:
         yield Token(LOGOUT, agents, 'acl = "write"\n', mounted=True)
     yield Token(METRICS, settings.metrics_keys, f"agent_prefix {READ}")

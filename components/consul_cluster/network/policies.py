@@ -66,7 +66,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     jobs = {job: with_labels(naming.workload_labels(job)) for job in naming.workloads(settings)}
     preflight, health = jobs[naming.preflight], jobs[naming.health]
     # The settings decide whether these Jobs exist.
-    acl, snapshot, snapshot_test = (jobs.get(job, []) for job in (naming.acl, naming.snapshot, naming.snapshot_test))
+    acl, logout = jobs.get(naming.acl, []), jobs.get(naming.logout, [])
     every_pod = [*agents, *workload_pods(naming, *jobs, *added.workloads)]
     members = [*agents, *in_addresses(settings.outside_agents.values())]
     other_projects, nodes = in_namespaces(settings.client_namespaces), in_addresses(settings.node_addresses)
@@ -108,7 +108,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
         if not sink.startswith(("127.", "localhost:")):
             yield agents, ANYBODY, tcp_and_udp(port_of(sink))
     yield clients, in_addresses(settings.check_addresses), []
-    logout = jobs.get(naming.logout, [])
     yield logout, servers, tcp(HTTPS_PORT)
     yield logout, ANYBODY, KUBERNETES_API
     # The official chart's controllers and gateways use no client.
@@ -118,9 +117,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     if settings.cluster_dns != "none":
         # A node's DNS cache calls from the host network.
         yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, tcp_and_udp(DNS_PORT)
-    yield snapshot, servers, tcp(HTTPS_PORT)
-    if settings.snapshot_port:
-        yield snapshot + snapshot_test, ANYBODY, tcp(settings.snapshot_port)
     yield from added.connections
 
 

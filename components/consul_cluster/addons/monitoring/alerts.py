@@ -39,9 +39,7 @@ def alert_rules(
     """
     alerts: list[Mapping[str, Any]] = [*_quorum_alerts(naming, settings), *_down_alerts(naming, settings)]
     alerts += _expiry_alerts(naming, settings, datetime.fromisoformat(ca_expiry))
-    alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings)]
-    alerts += _snapshot_alerts(naming, settings)
-    alerts += others
+    alerts += [_disk_alert(naming, settings), *_memory_alerts(naming, settings), *others]
     return {"name": f"{naming.name}-{naming.namespace}", "rules": alerts}
 
 
@@ -200,25 +198,6 @@ def _memory_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any
                 action=f"{action}, and run `pulumi up`.",
                 page="docs/reference/architecture/capacity",
             )
-
-
-def _snapshot_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]:
-    if not settings.snapshot_schedule:
-        return
-    both = f'{{namespace="{naming.namespace}", cronjob=~"{naming.snapshot}|{naming.snapshot_test}"}}'
-    # Metrics of kube-state-metrics: https://github.com/kubernetes/kube-state-metrics/blob/main/docs/metrics/workload/cronjob-metrics.md
-    success = f"kube_cronjob_status_last_successful_time{both} or kube_cronjob_created{both}"
-    yield alert_rule(
-        naming,
-        "ConsulSnapshotTooOld",
-        f"time() - min({success}) > {settings.snapshot_max_age_hours * _HOUR_SECONDS}",
-        minutes=5,
-        severity="critical",
-        summary="no snapshot was saved, or none was tested, for {{ $value | humanizeDuration }}",
-        action=f"Read the logs of the last runs: `kubectl -n {naming.namespace} get jobs`. They save a snapshot "
-        f"({naming.snapshot}) and test it ({naming.snapshot_test}).",
-        page="commands/snapshot",
-    )
 
 
 def _has_clients(settings: Settings) -> bool:

@@ -3,6 +3,7 @@
 import json
 from pathlib import Path
 
+from consul_cluster.addons.snapshots.names import SNAPSHOT_TEST
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -17,7 +18,7 @@ _PROGRAM = f"set +e\n{read_program(SCRIPTS / 'snapshots.sh')}"
 def fetch(stack: str, cluster: RecordedCluster, snapshot: str, file: Path) -> None:
     """Write a scheduled snapshot, by its ID or `latest`, to a new file. Raises OperationError if there is none."""
     server = Server(cluster.naming)
-    name = cluster.naming.snapshot_test
+    name = cluster.naming.of(SNAPSHOT_TEST)
     found = server.kubectl("get", "cronjob", name, "--ignore-not-found", "--output=json")
     if not found:
         raise OperationError(

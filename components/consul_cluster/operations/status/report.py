@@ -7,6 +7,7 @@ from typing import Any
 from cryptography import x509
 
 from consul_cluster.addons.monitoring.alerts import FULL_DISK_PERCENT
+from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
 from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
@@ -104,9 +105,9 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         may_restart_servers=leader is not None and not answers.unready,
         keys={setting: cluster.generations(setting) for setting in KEY_SETTINGS},
         ca_expiry=ca_expiry,
-        snapshots_scheduled=cluster.naming.snapshot in answers.cron_jobs,
-        last_snapshot=_last_success(answers, cluster.naming.snapshot),
-        last_snapshot_test=_last_success(answers, cluster.naming.snapshot_test),
+        snapshots_scheduled=cluster.naming.of(SNAPSHOT) in answers.cron_jobs,
+        last_snapshot=_last_success(answers, cluster.naming.of(SNAPSHOT)),
+        last_snapshot_test=_last_success(answers, cluster.naming.of(SNAPSHOT_TEST)),
         agents=agents,
         peers=peers,
         problems=[

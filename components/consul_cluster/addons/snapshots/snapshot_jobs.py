@@ -7,14 +7,14 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, SecretVolumeSourceArgsDict, VolumeArgsDict, VolumeMountArgsDict
 
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.snapshots import SCRIPTS
+from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import SNAPSHOT
-from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, create_cron_job, create_job
 from consul_cluster.kubernetes.immutable import create_secret
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements
@@ -50,12 +50,10 @@ class SnapshotScripts:
 
 
 def create_snapshot_scripts(
-    cluster: Cluster, acl: Acl | None, keys: Keys, opts: pulumi.ResourceOptions
-) -> SnapshotScripts | None:
-    """Create the Secret with the snapshots' passwords, and return the scripts that mount it, if there is a schedule."""
+    cluster: AddOnCluster, acl: Acl | None, keys: Keys, opts: pulumi.ResourceOptions
+) -> SnapshotScripts:
+    """Create the Secret with the snapshots' passwords, and return the scripts that mount it."""
     naming, settings = cluster.naming, cluster.settings
-    if not settings.snapshot_schedule:
-        return None
     data = {f"{generation:02}": password for generation, password in keys.snapshot.items()}
     secret = create_secret(f"{naming.name}-snapshot-passwords", cluster, data, opts).metadata.name
     volumes, mounts = _volumes(settings, secret)
@@ -86,35 +84,31 @@ def create_snapshot_scripts(
 
 
 def create_snapshot_job(
-    cluster: Cluster,
+    cluster: AddOnCluster,
     files: AgentFiles,
-    scripts: SnapshotScripts | None,
+    scripts: SnapshotScripts,
     after: Sequence[pulumi.CustomResource],
     opts: pulumi.ResourceOptions,
-) -> list[Job]:
+) -> Job:
     """Create the Job that saves a snapshot and tests it, in the image that is declared, after the resources `after`.
 
     So `pulumi up` fails if snapshots cannot be saved, or if another version of Consul cannot read the data.
     """
-    if scripts is None:
-        return []
     # No script reads $IMAGE. It makes the Job wait for `after`, without a dependency in the stack's state.
     image = known_after(after, pulumi.Output.from_input(cluster.settings.image))
     environment = {**scripts.save_and_test.environment, "IMAGE": image}
     script = replace(scripts.save_and_test, environment=environment, minutes=_UPDATE_MINUTES)
-    return [create_job(cluster.naming.snapshot, cluster, files, script, opts)]
+    return create_job(cluster.naming.of(SNAPSHOT), cluster, files, script, opts)
 
 
 def create_snapshot_cron_jobs(
-    cluster: Cluster, files: AgentFiles, scripts: SnapshotScripts | None, opts: pulumi.ResourceOptions
+    cluster: AddOnCluster, files: AgentFiles, scripts: SnapshotScripts, opts: pulumi.ResourceOptions
 ) -> None:
     """Create a CronJob that saves snapshots, and one that restores the last one in a temporary Consul server."""
-    if scripts is None:
-        return
     naming, settings = cluster.naming, cluster.settings
     for name, schedule, script in (
-        (naming.snapshot, settings.snapshot_schedule, scripts.save),
-        (naming.snapshot_test, settings.snapshot_test_schedule, scripts.test),
+        (naming.of(SNAPSHOT), settings.snapshot_schedule, scripts.save),
+        (naming.of(SNAPSHOT_TEST), settings.snapshot_test_schedule, scripts.test),
     ):
         create_cron_job(name, schedule, cluster, files, script, opts)
 

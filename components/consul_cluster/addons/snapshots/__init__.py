@@ -1,0 +1,6 @@
+"""Scheduled snapshots, and tests that they can be restored. See README.md beside this file."""
+
+from pathlib import Path
+
+SCRIPTS = Path(__file__).with_name("scripts")
+"""The folder with the programs that run in pods."""
