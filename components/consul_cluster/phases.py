@@ -24,7 +24,6 @@ from consul_cluster.changes.update import Update
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution
-from consul_cluster.dns.cluster_dns import create_cluster_dns
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.evidence import Evidence, gather_evidence, has_host, has_succeeded
@@ -231,7 +230,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     issued = known_after(agents.acl_jobs, tokens) if tokens is not None else None
     create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
-    create_cluster_dns(cluster, base.services, steps.next(healthy))
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
     routed = has_host(ingress, cluster.settings.ingress_host)

@@ -6,6 +6,7 @@ from ipaddress import ip_network
 from pulumi_kubernetes.networking.v1 import NetworkPolicyPeerArgsDict, NetworkPolicyPortArgsDict
 
 from consul_cluster.naming import Naming
+from consul_cluster.settings import Settings
 
 Peers = list[NetworkPolicyPeerArgsDict]
 Ports = list[NetworkPolicyPortArgsDict]
@@ -54,3 +55,11 @@ def agent_pods(naming: Naming, role: str | None = None) -> Peers:
 def workload_pods(naming: Naming, *workloads: str) -> Peers:
     """Return the pods of Jobs or Deployments in the cluster's namespace."""
     return [pods for workload in workloads for pods in with_labels(naming.workload_labels(workload))]
+
+
+def openshift_dns(settings: Settings) -> Peers:
+    """Return the namespace of OpenShift's DNS; nothing on another Kubernetes.
+
+    https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
+    """
+    return in_namespaces(["openshift-dns"] if settings.openshift else [])

@@ -26,6 +26,7 @@ from consul_cluster.kubernetes.connections import (
     Connection,
     in_addresses,
     in_namespaces,
+    openshift_dns,
     tcp,
     tcp_and_udp,
     with_labels,
@@ -84,9 +85,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     resolvers = [*_KUBERNETES_DNS, *in_addresses(settings.dns_addresses)] if settings.dns_addresses else ANYBODY
     yield every_pod, resolvers, tcp_and_udp(53)
 
-    # https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator
-    openshift_dns = in_namespaces(["openshift-dns"] if settings.openshift else [])
-    yield every_pod, openshift_dns, tcp_and_udp(5353)
+    yield every_pod, openshift_dns(settings), tcp_and_udp(5353)
     yield agents, in_addresses(settings.recursors), tcp_and_udp(53)
 
     # Other projects call the clients, because the servers' HTTPS port also serves the UI.
@@ -114,9 +113,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
     if settings.chart_namespace and not settings.has_logins:
         yield servers, ANYBODY, KUBERNETES_API
-    if settings.cluster_dns != "none":
-        # A node's DNS cache calls from the host network.
-        yield [*in_namespaces([DNS_NAMESPACE]), *openshift_dns, *nodes], agents, tcp_and_udp(DNS_PORT)
     yield from added.connections
 
 

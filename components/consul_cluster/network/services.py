@@ -116,6 +116,12 @@ def dns_host(service: ServiceSpec) -> str:
     return service.cluster_ip or "(assigned by Kubernetes)"
 
 
+def coredns_block(cluster: Cluster, services: Services) -> pulumi.Output[str]:
+    """Return the server block for a Corefile. Without the plugin `cache`, answers are as fresh as Consul's own."""
+    domain = cluster.settings.domain
+    return services.dns.spec.apply(lambda spec: f"{domain}:53 {{\n    forward . {dns_host(spec)}\n}}\n")
+
+
 def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem if `service_metadata` has a name that is neither a Service here nor in `others`. Pure."""
     servers = naming.server_pods(settings.server_replicas)

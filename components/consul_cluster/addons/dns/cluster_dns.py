@@ -2,7 +2,6 @@
 
 import hashlib
 import json
-from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
@@ -11,7 +10,8 @@ from pulumi_kubernetes.core.v1 import ConfigMapPatch, PodTemplateSpecArgsDict, S
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.dns import SCRIPTS
 from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
 from consul_cluster.kubernetes.deployments import create_deployment
@@ -19,10 +19,10 @@ from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, w
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import ACCOUNT_DIR, pod_spec
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.network.services import Services, dns_host
+from consul_cluster.network.services import Services, coredns_block
 from consul_cluster.settings import ResourceAmounts, Resources
 
-PROGRAM = Path(__file__).with_name("scripts") / "corefile.sh"
+PROGRAM = SCRIPTS / "corefile.sh"
 
 # A kubelet updates the files of a ConfigMap within 90 s, and CoreDNS looks at them every 15 to 45 s.
 _LOAD_MINUTES = 3
@@ -36,13 +36,7 @@ _RESOURCES = Resources(
 )
 
 
-def coredns_block(cluster: Cluster, services: Services) -> pulumi.Output[str]:
-    """Return the server block for a Corefile. Without the plugin `cache`, answers are as fresh as Consul's own."""
-    domain = cluster.settings.domain
-    return services.dns.spec.apply(lambda spec: f"{domain}:53 {{\n    forward . {dns_host(spec)}\n}}\n")
-
-
-def create_cluster_dns(cluster: Cluster, services: Services, opts: pulumi.ResourceOptions) -> None:
+def create_cluster_dns(cluster: AddOnCluster, services: Services, opts: pulumi.ResourceOptions) -> None:
     """Add the server block to CoreDNS's configuration, if the settings allow it. A destroy removes it.
 
     The pods are in CoreDNS's namespace: docs/adr/0039-a-pod-edits-the-corefile.md.
@@ -68,12 +62,12 @@ def _after(opts: pulumi.ResourceOptions, *resources: pulumi.Resource) -> pulumi.
     return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=resources))
 
 
-def _custom_key(cluster: Cluster) -> str:
+def _custom_key(cluster: AddOnCluster) -> str:
     """Return the cluster's key in the ConfigMap coredns-custom; empty if it has none."""
     return f"{cluster.settings.domain}.server" if cluster.settings.cluster_dns == "coredns-custom" else ""
 
 
-def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.ResourceOptions) -> Deployment:
+def _create_editor(cluster: AddOnCluster, block: pulumi.Output[str], opts: pulumi.ResourceOptions) -> Deployment:
     """Create the pod that keeps the block in the Corefile."""
     own = cluster.naming.dns_service
     labels = _labels(cluster, own)
@@ -91,29 +85,29 @@ def _create_editor(cluster: Cluster, block: pulumi.Output[str], opts: pulumi.Res
     )
 
 
-def _create_check(cluster: Cluster, block: pulumi.Output[str], task: str, opts: pulumi.ResourceOptions) -> Job:
+def _create_check(cluster: AddOnCluster, block: pulumi.Output[str], task: str, opts: pulumi.ResourceOptions) -> Job:
     """Create the Job that ends the update with the reason if CoreDNS cannot use the block."""
     own = cluster.naming.dns_service
     spec = once(_template(cluster, block, _labels(cluster, f"{own}-check"), task, "Never"), _MINUTES)
     return awaited_job(own, _metadata(cluster), waivers(cluster.settings) | TOKEN_WAIVER, spec, _MINUTES, opts)
 
 
-def _metadata(cluster: Cluster) -> ObjectMetaArgsDict:
+def _metadata(cluster: AddOnCluster) -> ObjectMetaArgsDict:
     return {"namespace": DNS_NAMESPACE, "name": _name(cluster), "labels": _labels(cluster, cluster.naming.dns_service)}
 
 
-def _name(cluster: Cluster) -> str:
+def _name(cluster: AddOnCluster) -> str:
     """Return the name of the objects in CoreDNS's namespace: unique, and short enough for a Job."""
     digest = hashlib.sha256(cluster.naming.namespace.encode()).hexdigest()[:8]
     return f"{cluster.naming.dns_service}-{digest}"
 
 
-def _labels(cluster: Cluster, pod: str) -> dict[str, str]:
+def _labels(cluster: AddOnCluster, pod: str) -> dict[str, str]:
     return cluster.naming.workload_labels(pod) | {_PART_OF: _name(cluster)}
 
 
 def _template(
-    cluster: Cluster, block: pulumi.Output[str], labels: dict[str, str], task: str, restart_policy: str
+    cluster: AddOnCluster, block: pulumi.Output[str], labels: dict[str, str], task: str, restart_policy: str
 ) -> PodTemplateSpecArgsDict:
     """Return a pod that runs a task of corefile.sh, with access to the Corefile."""
     settings, name = cluster.settings, _name(cluster)
@@ -138,7 +132,7 @@ def _template(
     }
 
 
-def _create_policy(cluster: Cluster, opts: pulumi.ResourceOptions) -> NetworkPolicy:
+def _create_policy(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> NetworkPolicy:
     """Let nobody call the pods. They may call every address: that of Kubernetes' API depends on the platform."""
     return NetworkPolicy(
         cluster.naming.dns_service,
@@ -152,7 +146,7 @@ def _create_policy(cluster: Cluster, opts: pulumi.ResourceOptions) -> NetworkPol
     )
 
 
-def _create_account(cluster: Cluster, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
+def _create_account(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
     """Create a ServiceAccount that may change CoreDNS's ConfigMap, and read its own Deployment.
 
     It is the same for both values of the setting: the editor needs it until it is deleted, after a change of the value.

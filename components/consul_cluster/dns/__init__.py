@@ -1,1 +1,0 @@
-"""Consul's names in Kubernetes' DNS."""
