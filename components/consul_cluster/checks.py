@@ -5,7 +5,6 @@ from datetime import datetime
 
 import pulumi
 
-from consul_cluster.addons.mesh.official_chart import shared_namespace
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
@@ -36,7 +35,6 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, added:
         *unknown_services(naming, settings, added.services),
         *unusable_names(naming, settings),
         *unusable_entries(naming, settings),
-        *shared_namespace(settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
         *added.problems,
     ]:

@@ -7,7 +7,6 @@ import pulumi
 from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 
-from consul_cluster.addons.mesh.official_chart import create_chart_secret
 from consul_cluster.agents.agent_files import (
     AgentFiles,
     create_agent_config,
@@ -227,8 +226,6 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     """Let monitoring, users and applications reach the agents. Nobody gets a token before it exists."""
     cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
     tokens = acl.current_secret_ids() if acl else None
-    issued = known_after(agents.acl_jobs, tokens) if tokens is not None else None
-    create_chart_secret(cluster, authority, issued, opts)
     ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
     create_logout(cluster, agents.files, acl, steps.next(healthy))
     announce_ui(cluster, authority.chains, [healthy, *ingress], opts)

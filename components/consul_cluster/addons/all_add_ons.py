@@ -11,6 +11,7 @@ from consul_cluster.addons.dns.add_on import Dns
 from consul_cluster.addons.gateways.add_on import Gateways
 from consul_cluster.addons.mesh.add_on import Mesh
 from consul_cluster.addons.monitoring.add_on import Monitoring
+from consul_cluster.addons.official_chart.add_on import OfficialChart
 from consul_cluster.addons.peering.add_on import Peering
 from consul_cluster.addons.snapshots.add_on import Snapshots
 from consul_cluster.addons.team_rules.add_on import TeamRules
@@ -24,6 +25,7 @@ from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     # ADD
+    OfficialChart,
     Dns,
     Snapshots,
     Monitoring,

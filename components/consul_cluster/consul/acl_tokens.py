@@ -90,7 +90,6 @@ class Token:
 MANAGEMENT = "management"
 DNS = "dns"
 METRICS = "metrics"
-CHART = "chart"
 
 
 def all_tokens(naming: Naming, settings: Settings, others: Iterable[Token] = ()) -> dict[str, Token]:
@@ -102,7 +101,7 @@ def all_tokens(naming: Naming, settings: Settings, others: Iterable[Token] = ())
 
 
 def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
-    """Yield the cluster's own tokens: for management, the agents, DNS, the health check, snapshots and Prometheus."""
+    """Yield the cluster's own tokens: for management, the agents, DNS, its Jobs, and metrics."""
     # https://developer.hashicorp.com/consul/docs/security/acl/acl-policies#global-management
     yield Token(MANAGEMENT, settings.management_keys, policy="global-management")
     agents = settings.agent_keys
@@ -118,9 +117,6 @@ def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
     if settings.has_logins:
         yield Token(LOGOUT, agents, 'acl = "write"\n', mounted=True)
     yield Token(METRICS, settings.metrics_keys, f"agent_prefix {READ}")
-    if settings.chart_namespace:
-        # The chart's Job server-acl-init asks an agent for the datacenter, and creates auth methods, policies, roles.
-        yield Token(CHART, settings.service_keys, f'acl = "write"\nagent_prefix {READ}')
     for agent in settings.outside_agents:
         # Like the tokens of services, this one is used outside the cluster, so `serviceKeys` rotates it.
         own = f'node "{agent}" {{ policy = "write" }}\n'

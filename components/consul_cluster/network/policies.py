@@ -12,7 +12,6 @@ from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import (
     CLIENT_TLS_PORTS,
     DNS_PORT,
-    GRPC_TLS_PORT,
     HTTPS_PORT,
     SERF_LAN_PORT,
     SERVER_RPC_PORT,
@@ -109,10 +108,6 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     yield clients, in_addresses(settings.check_addresses), []
     yield logout, servers, tcp(HTTPS_PORT)
     yield logout, ANYBODY, KUBERNETES_API
-    # The official chart's controllers and gateways use no client.
-    yield in_namespaces([settings.chart_namespace]), servers, tcp(HTTPS_PORT, GRPC_TLS_PORT)
-    if settings.chart_namespace and not settings.has_logins:
-        yield servers, ANYBODY, KUBERNETES_API
     yield from added.connections
 
 
