@@ -9,7 +9,6 @@ from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import refused_configs
-from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import result_of
@@ -34,7 +33,6 @@ def check_declaration(naming: Naming, settings: Settings, update: Update, added:
         *refused_configs(naming, settings, added.agent_config),
         *unknown_services(naming, settings, added.services),
         *unusable_names(naming, settings),
-        *unusable_entries(naming, settings),
         *unusable_cas(settings, _signed_names(naming, settings), now),
         *added.problems,
     ]:

@@ -11,7 +11,6 @@ from typing import TypeVar
 
 import pulumi
 
-from consul_cluster.addons.mesh.intention_warnings import intention_inquiry
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import WARNING_SECONDS, Contribution
@@ -45,8 +44,7 @@ def read_live_cluster(
     apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]
     seconds = _PLATFORM_SECONDS if update.new_volumes or update.adopts or apis else WARNING_SECONDS
     needs_class = update.new_volumes and not settings.storage_nodes
-    inquiries = [*added.inquiries, intention_inquiry(settings)]
-    listed = [question for inquiry in inquiries for question in inquiry.questions]
+    listed = [question for inquiry in added.inquiries for question in inquiry.questions]
     questions = [question for index, question in enumerate(listed) if question not in listed[:index]]
     kubectl = _kubectl(opts, max([seconds, *(each.seconds for each in questions)]))
 
@@ -61,7 +59,7 @@ def read_live_cluster(
         answers = [ask(each.seconds or seconds, partial(each.ask, *each.arguments)) for each in questions]
     findings = [
         finding
-        for inquiry in inquiries
+        for inquiry in added.inquiries
         for finding in inquiry.judge([answers[questions.index(each)].result() for each in inquiry.questions])
     ]
     return LiveCluster(

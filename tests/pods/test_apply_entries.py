@@ -9,11 +9,11 @@ from typing import Any
 import pytest
 import yaml
 
+from consul_cluster.addons.config_entries.stack_entries import entries_file
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED, entries_file
+from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings.mesh_rule_settings import KINDS
 from tests.support.dev_agent import DevAgent, dev_agent
@@ -73,7 +73,7 @@ class Agent(DevAgent):
         """Run the script, which must fail and change nothing, and return its output."""
         before = self.entries()
         code, said = self.apply(*entries, **others)
-        assert (code, self.entries()) == (ENTRIES_REFUSED, before), said
+        assert (code, self.entries()) == (STEP_REFUSED, before), said
         return said
 
     def entries(self) -> dict[str, Entry]:

@@ -13,11 +13,9 @@ import pytest
 
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import queries_file
-from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
+from consul_cluster.consul.acl_tokens import STEP_REFUSED, all_tokens
 from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.jobs.acl_job import entries_environment
 from consul_cluster.kubernetes.scripts import read_program, shell
 from consul_cluster.naming import Naming
 from tests.support.consul import wait_for
@@ -72,7 +70,7 @@ def test_queries_of_others_stay(agent: DevAgent) -> None:
         agent.api.post("query", json={"Name": name, "Service": {"Service": "web"}}).raise_for_status()
     foreign = queries(agent)
     code, said = apply(agent, db=["west"], web=["west"])
-    assert (code, queries(agent)) == (ENTRIES_REFUSED, foreign)
+    assert (code, queries(agent)) == (STEP_REFUSED, foreign)
     assert "did not write them: web\n" in said
     assert (apply(agent, db=["west"]), apply(agent), queries(agent)) == (DONE, DONE, foreign)
 

@@ -7,6 +7,7 @@ from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog.add_on import Catalog
+from consul_cluster.addons.config_entries.add_on import ConfigEntries
 from consul_cluster.addons.dns.add_on import Dns
 from consul_cluster.addons.gateways.add_on import Gateways
 from consul_cluster.addons.mesh.add_on import Mesh
@@ -24,7 +25,7 @@ from consul_cluster.phases import Foundation, HealthyCore
 from consul_cluster.settings import Settings
 
 ADD_ONS: tuple[type[AddOn], ...] = (
-    # ADD
+    ConfigEntries,
     OfficialChart,
     Dns,
     Snapshots,

@@ -9,7 +9,6 @@ from pulumi_kubernetes.core.v1 import ConfigMap, Secret, SecretPatch
 from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, acl_config
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
-from consul_cluster.consul.mesh_entries import ENTRIES_FILE, entries_file
 from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
 from consul_cluster.identity import CLIENT, SERVER
@@ -79,8 +78,6 @@ def create_acl(
         if token.rules
     }
     policies[REVOKED] = revoked.apply(lambda ids: "".join(f"{accessor}\n" for accessor in ids))
-    if entries := entries_file(cluster.settings):
-        policies[ENTRIES_FILE] = entries
     policies |= {name: text for step in steps for name, text in step.files.items() if text}
     return Acl(
         tokens,

@@ -32,6 +32,9 @@ GENERATION_META = "token-generation"
 """The key of an agent's node metadata whose value is the generation of the agent's tokens."""
 
 
+STEP_REFUSED = 3
+"""The ACL Job's exit code if the ACLs are in place, and another attempt would not make a later step succeed either."""
+
 _POLICY_PREFIX = "consul-cluster-"
 
 READ = '"" { policy = "read" }\n'

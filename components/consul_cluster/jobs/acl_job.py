@@ -1,4 +1,4 @@
-"""The Job that writes ACL policies, tokens and config entries. Only pods inside the cluster can reach Consul's API."""
+"""The Job that writes ACL policies and tokens, and runs the steps of add-ons. Only pods can reach Consul's API."""
 
 import json
 from collections.abc import Sequence
@@ -7,8 +7,6 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import VolumeArgsDict, VolumeMountArgsDict
 
-from consul_cluster.addons.gateways.gateway_entries import known_kinds
-from consul_cluster.addons.team_rules.team_services import team_environment
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
@@ -22,37 +20,17 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.consul.mesh_entries import ENTRIES_FILE, ENTRIES_REFUSED
 from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import MARK_TEXT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
 from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.kubernetes.scripts import in_sequence
-from consul_cluster.settings import Settings
 from consul_cluster.trust.fingerprint import fingerprint
 
 # Servers with expired certificates answer no call, so wait until they have reloaded, and two minutes more.
 _MINUTES = RELOAD_MINUTES + 2
-
-# The servers have just accepted the ACLs, so only an election can delay the config entries.
-_ENTRIES_SECONDS = 60
-
-
-def entries_environment(settings: Settings, running_image: str = "") -> dict[str, str]:
-    """Return the variables of apply_entries.sh and apply_peers.sh. The Job runs before an upgrade of the servers."""
-    return {
-        "ENTRIES": f"{ACL_DIR}/policies/{ENTRIES_FILE}",
-        "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image)),
-        "ENTRY_MARK": MARK_TEXT,
-        **team_environment(settings),
-        "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
-        "REFUSED": str(ENTRIES_REFUSED),
-        "DATACENTER": settings.datacenter,
-        "TRIAL_IP": "127.0.0.1",
-    }
 
 
 def create_acl_job(
@@ -86,10 +64,8 @@ def create_acl_job(
             [cluster.naming.reserved_services, *settings.login_services, *settings.external_services]
         ),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
-        **entries_environment(settings, cluster.update.confirmed.get("image", "")),
         **{name: value for step in steps for name, value in step.environment.items()},
     }
-    programs = ["apply_acls.sh", "apply_entries.sh"]
     secrets = {"tokens": acl.job}
     if settings.has_logins:
         secrets["reviewer"] = reviewer = create_reviewer(cluster, opts)
@@ -99,7 +75,7 @@ def create_acl_job(
         )
     # Pulumi shows the log of a failed Job as the error. It begins with the cause, because a success prints nothing.
     script = Script(
-        in_sequence(*(SCRIPTS / name for name in programs), *(step.program for step in steps)),
+        in_sequence(SCRIPTS / "apply_acls.sh", *(step.program for step in steps)),
         environment,
         _MINUTES * 60,
         minutes=JOB_MINUTES + RELOAD_MINUTES,

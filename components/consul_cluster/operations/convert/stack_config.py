@@ -4,9 +4,9 @@ import json
 from collections.abc import Sequence
 from textwrap import indent
 
+from consul_cluster.addons.config_entries.stack_entries import unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import unusable_gateways
 from consul_cluster.consul.merged_config import refused_configs
-from consul_cluster.consul.mesh_entries import unusable_entries
 from consul_cluster.identity import AGENT, PROJECT
 from consul_cluster.naming import Naming
 from consul_cluster.operations.convert.outcomes import Carried, Note

@@ -5,8 +5,7 @@ from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
+from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX, STEP_REFUSED
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.temporary_pod import temporary_pod
@@ -18,7 +17,7 @@ _MANAGEMENT = {"Bootstrap Token (Global Management)", "Master Token"}
 
 # Print what the script says only if it fails. A config entry of the snapshot may be in the way of the stack's, and the
 # restore must still come to its end.
-_RUN_JOB = f'said=$("$@" 2>&1) || {{ status=$?; echo "$said"; [ "$status" = {ENTRIES_REFUSED} ]; }}'
+_RUN_JOB = f'said=$("$@" 2>&1) || {{ status=$?; echo "$said"; [ "$status" = {STEP_REFUSED} ]; }}'
 
 # A Go template that prints the keys of a Secret, without the values.
 _KEYS = "{{range $key, $value := .data}}{{$key}} {{end}}"

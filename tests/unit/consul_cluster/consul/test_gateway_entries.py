@@ -9,9 +9,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.addons.config_entries.stack_entries import stack_entries, unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import known_kinds, unusable_gateways
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.consul.mesh_entries import mesh_entries, unusable_entries
 from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError
 from consul_cluster.settings.catalog_settings import host_and_port
@@ -111,7 +111,7 @@ def test_no_gateway_leads_to_the_ui_in_production() -> None:
 def test_a_route_adds_an_intention_unless_one_names_the_gateway() -> None:
     own = {"Kind": "service-intentions", "Name": "web", "sources": [{"name": "door_gateway", "action": "deny"}]}
     settings = {"apiGateways": door(WEB, DB), "intentions": {"db": ["web"]}, "configEntries": [own]}
-    db, web = (each for each in mesh_entries(parse(as_config(settings))) if each["Kind"] == "service-intentions")
+    db, web = (each for each in stack_entries(parse(as_config(settings))) if each["Kind"] == "service-intentions")
     assert ([each["Name"] for each in db["Sources"]], web["sources"]) == (["web", "door_gateway"], own["sources"])
 
 

@@ -7,9 +7,9 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.addons.config_entries.stack_entries import stack_entries
 from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
 from consul_cluster.addons.gateways.service_entries import ServiceEntries, as_timeout, seconds_of
-from consul_cluster.consul.mesh_entries import mesh_entries
 from consul_cluster.naming import Naming
 from consul_cluster.operations.explain.gateway_steps import timeout_step
 from consul_cluster.settings import SettingsError
@@ -31,7 +31,7 @@ def settings(*entries, seconds=0, door=(), **others):
 
 
 def written(kind, *entries, **others):
-    return [each for each in mesh_entries(settings(*entries, **others)) if each["Kind"] == kind]
+    return [each for each in stack_entries(settings(*entries, **others)) if each["Kind"] == kind]
 
 
 def route(*rules, parent="door_gateway"):
@@ -67,7 +67,7 @@ def test_an_own_route_keeps_its_filters():
     own = {"headers": [{"set": {"X-Real-IP": "%REQ(cf-connecting-ip)%"}}], "timeout_filter": {"request_timeout": "5s"}}
     parsed = settings(route({"services": [{"name": "web"}], "filters": own}), RESOLVER | {"RequestTimeout": "1h"})
     before = deepcopy(parsed.config_entries)
-    (filters,) = (each["rules"][0]["filters"] for each in mesh_entries(parsed) if each["Name"] == "a")
+    (filters,) = (each["rules"][0]["filters"] for each in stack_entries(parsed) if each["Name"] == "a")
     assert [*filters["headers"].pop(0)["Set"]] == ["x-forwarded-for"]
     assert (filters, parsed.config_entries) == (own, before)
 

@@ -6,7 +6,7 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.consul.mesh_entries import entries_file, mentions, mesh_entries, unusable_entries
+from consul_cluster.addons.config_entries.stack_entries import entries_file, mentions, stack_entries, unusable_entries
 from consul_cluster.identity import MARK
 from consul_cluster.naming import Naming
 from tests.support.graph import PEERS, declare, development
@@ -19,20 +19,20 @@ def problems(**changes: Any) -> list[str]:
 def test_an_intention_allows_its_sources_in_any_order() -> None:
     sources = [{"Name": "*", "Action": "allow"}, {"Name": "web", "Action": "allow"}]
     expected = [{"Kind": "service-intentions", "Name": "db", "Sources": sources, "Meta": MARK}]
-    assert mesh_entries(development(intentions={"db": ["web", "*"], "cache": []})) == expected
+    assert stack_entries(development(intentions={"db": ["web", "*"], "cache": []})) == expected
 
 
 def test_entries_follow_those_on_which_they_may_depend() -> None:
     kinds = ["service-router", "service-splitter", "service-resolver", "service-defaults"]
     entries = [{"kind": kind, "name": "api"} for kind in kinds]
     settings = development(config_entries=entries, intentions={"api": ["web"]}, mesh_access_logs=True)
-    assert [each["Kind"] for each in mesh_entries(settings)] == ["proxy-defaults", *kinds[::-1], "service-intentions"]
+    assert [each["Kind"] for each in stack_entries(settings)] == ["proxy-defaults", *kinds[::-1], "service-intentions"]
 
 
 def test_the_mark_and_the_access_logs_join_what_an_entry_has() -> None:
     entry = {"kind": "proxy-defaults", "access_logs": {"type": "stderr", "enabled": True}, "meta": {"team": "shop"}}
     settings = development(config_entries=[entry], mesh_access_logs=True)
-    (merged,) = mesh_entries(settings)
+    (merged,) = stack_entries(settings)
     assert (merged["access_logs"], merged["meta"]) == (entry["access_logs"], {"team": "shop", **MARK})
     assert merged.keys() == {"Kind", "Name", "access_logs", "meta"}
     assert settings.config_entries[0]["meta"] == {"team": "shop"}
@@ -96,7 +96,7 @@ def test_peers_restart_no_agent() -> None:
 
 def test_peers_get_their_exports_and_can_be_callers() -> None:
     settings = development(**PEERS, intentions={"web": ["west/api", "api"]})
-    intentions, exports = mesh_entries(settings)
+    intentions, exports = stack_entries(settings)
     assert [(each["Name"], each.get("Peer")) for each in intentions["Sources"]] == [("api", None), ("api", "west")]
     services = [{"Name": "web", "Consumers": [{"Peer": "west"}]}]
     assert exports == {"Kind": "exported-services", "Name": "default", "Services": services, "Meta": MARK}
@@ -106,7 +106,7 @@ def test_peers_get_their_exports_and_can_be_callers() -> None:
 def test_failover_joins_the_resolver_of_a_mesh() -> None:
     own = {"Kind": "service-resolver", "Name": "web", "ConnectTimeout": "3s"}
     settings = {"peers": {"west": {"namespace": "west"}}, "failover": {"web": ["west"]}}
-    assert mesh_entries(development(**settings)) == []
+    assert stack_entries(development(**settings)) == []
     mesh = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
     failover = {"Failover": {"*": {"Targets": [{"Peer": "west"}]}}, "Meta": MARK}
-    assert mesh_entries(development(**settings, **mesh, config_entries=[own])) == [own | failover]
+    assert stack_entries(development(**settings, **mesh, config_entries=[own])) == [own | failover]

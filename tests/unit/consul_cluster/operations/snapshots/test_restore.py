@@ -10,7 +10,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from consul_cluster.consul.mesh_entries import ENTRIES_REFUSED
+from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
@@ -179,7 +179,7 @@ def test_another_cluster_is_replaced_by_this_one(file: Path, capsys: pytest.Capt
         assert not [argument for argument in server.arguments if token in argument]
 
 
-@pytest.mark.parametrize(("status", "warns"), [(0, False), (ENTRIES_REFUSED, True), (1, None)])
+@pytest.mark.parametrize(("status", "warns"), [(0, False), (STEP_REFUSED, True), (1, None)])
 def test_only_refused_config_entries_let_the_restore_go_on(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], status: int, warns: bool | None
 ) -> None:

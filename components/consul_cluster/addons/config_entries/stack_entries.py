@@ -31,8 +31,6 @@ from consul_cluster.settings.validation_errors import as_path
 ENTRIES_FILE = "entries"
 """The key of the ACL Job's ConfigMap with the entries."""
 
-ENTRIES_REFUSED = 3
-"""The ACL Job's exit code if the ACLs are in place, and another attempt would not write the config entries either."""
 
 # The ConfigMap may have 1 MiB, and also has the ACL policies.
 _MOST_KIB = 256
@@ -48,7 +46,7 @@ class Mention(NamedTuple):
     path: str
 
 
-def mesh_entries(settings: Settings) -> list[ConfigEntry]:
+def stack_entries(settings: Settings) -> list[ConfigEntry]:
     """Return the stack's config entries with their mark, each kind after those on which it may depend."""
     entries = [*with_route_defaults([*settings.config_entries, *gateway_entries(settings)], settings)]
     entries += [
@@ -99,8 +97,8 @@ def _with(entry: ConfigEntry, stanza: str, values: dict[str, Any]) -> ConfigEntr
 
 
 def entries_file(settings: Settings) -> str:
-    """Return the file that jobs/scripts/apply_entries.sh reads: a line `KIND/NAME JSON` for each entry."""
-    return "".join(f"{entry['Kind']}/{entry['Name']} {_request(entry)}\n" for entry in mesh_entries(settings))
+    """Return the file that scripts/apply_entries.sh reads: a line `KIND/NAME JSON` for each entry."""
+    return "".join(f"{entry['Kind']}/{entry['Name']} {_request(entry)}\n" for entry in stack_entries(settings))
 
 
 def _request(entry: ConfigEntry) -> str:
@@ -166,7 +164,7 @@ def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
         return f"a proxy has the identity of its service: write {service.removesuffix(_PROXY)}"
     if service == AGENT:
         return "Consul's servers are not in the mesh, and tokens decide who may call them: remove it"
-    # No annotation gives these names (catalog/annotation_rules.py), but a setting can.
+    # No annotation gives these names (../catalog/annotation_rules.py), but a setting can.
     if service not in listed and re.fullmatch(f"default|{naming.reserved_services}", service):
         return (
             "no pod can register a service with this name. A service has the name of its pods' ServiceAccount: create "

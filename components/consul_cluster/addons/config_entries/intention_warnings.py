@@ -10,8 +10,8 @@ from functools import partial
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.addons.catalog.annotated_services import annotation_inquiry
+from consul_cluster.addons.config_entries.stack_entries import Mention, listed_services, mentions
 from consul_cluster.changes.provider_kubectl import KubectlError
-from consul_cluster.consul.mesh_entries import Mention, listed_services, mentions
 from consul_cluster.contribution import Inquiry
 from consul_cluster.identity import PROJECT
 from consul_cluster.settings import Settings
