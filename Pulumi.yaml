@@ -21,7 +21,7 @@ config:
     description: The cluster's namespace
     default: consul
   createNamespace:
-    description: Whether the stack creates the namespace. If false, it must exist, and may contain other objects; `chartNamespace` and `meshNamespaces` must then exist too
+    description: Whether the stack creates the namespace. If false, it must exist, and may contain other objects; the stack then creates no namespace for an add-on either
     default: true
   datacenter:
     type: string
@@ -128,7 +128,7 @@ config:
     default:
     - 1
   agentKeys:
-    description: The generations of the tokens of agents, DNS, gateways and the health check, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens of agents, DNS, Jobs and the pods of add-ons, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
   metricsKeys:
@@ -136,42 +136,12 @@ config:
     default:
     - 1
   serviceKeys:
-    description: The generations of the tokens of serviceTokens, accessTokens, outsideAgents and chartNamespace, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens of others, such as serviceTokens, accessTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
-  snapshotSchedule:
-    type: string
-    description: The schedule for snapshots of all data; empty turns them off
-    default: ''
-  snapshotTestSchedule:
-    type: string
-    description: The schedule for tests, which restore the last snapshot in a temporary Consul server
-    default: 30 3 * * *
-  snapshotMaxAgeHours:
-    description: The maximum age of the last tested snapshot, in hours. An alert fires later, and the test refuses older snapshots
-    default: 48
-  snapshotsKept:
-    description: How many snapshots are kept; older ones are deleted
-    default: 30
-  snapshotClaim:
-    type: string
-    description: The PersistentVolumeClaim for the snapshots, which you create
-    default: ''
-  snapshotUrl:
-    type: string
-    description: The S3-compatible bucket for the snapshots, which you create
-    default: ''
-  snapshotCredentials:
-    type: string
-    description: The Secret with the credentials for snapshotUrl
-    default: ''
   snapshotKey:
     description: The generation of the password that encrypts the snapshots
     default: 1
-  snapshotImage:
-    type: string
-    description: The image with the program restic, which encrypts and stores the snapshots
-    default: restic/restic:0.18.1
   aclEnabled:
     description: Whether Consul's ACLs deny what no token allows
     default: true
@@ -187,86 +157,6 @@ config:
   accessTokens:
     description: The tokens of other programs, by name, each with its rules, and with the ServiceAccounts whose pods may log in for a token with these rules
     default: {}
-  registerPods:
-    description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
-    default: false
-  registrationResources:
-    description: The resource requests and limits of the sidecar that registers a pod, which replace the default as a whole. Set them if a LimitRange refuses the default
-    default:
-      requests:
-        cpu: 20m
-        memory: 16Mi
-      limits:
-        cpu: 500m
-        memory: 64Mi
-  chartNamespace:
-    type: string
-    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
-    default: ''
-  registerServices:
-    description: Whether the endpoints of Services in `clientNamespaces` with the annotation `consul-cluster/service` become instances in Consul
-    default: false
-  validateServices:
-    description: Whether, with `registerServices`, Kubernetes refuses a Service with a wrong annotation
-    default: true
-  serviceNamespaceSuffix:
-    description: Whether a Service is registered as `NAME-NAMESPACE`, unless its annotation gives it a name
-    default: false
-  externalServices:
-    description: Services outside Kubernetes, with the addresses of their instances. Their names are reserved. Nobody checks their health
-    default: {}
-  meshNamespaces:
-    description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy
-    default: []
-  connectNativeApi:
-    type: string
-    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these versions if `meshNamespaces` or `chartNamespace` is set
-    default: auto
-  envoyImage:
-    type: string
-    description: The image of the Envoy in the pods of the mesh
-    default: envoyproxy/envoy:v1.39.3
-  envoyResources:
-    description: Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker thread for each core of the limit, or two without one
-    default:
-      requests:
-        cpu: 50m
-        memory: 48Mi
-      limits:
-        cpu: '1'
-        memory: 256Mi
-  envoyReconnectSeconds:
-    description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set it to 2 for every 100 pods in the mesh. A deleted pod keeps serving for this time plus 6 s, but for at most half of its grace period
-    default: 1
-  intentions:
-    description: Which services may call a service through the mesh. All other calls are denied
-    default: {}
-  configEntries:
-    description: Consul's config entries, such as service defaults, resolvers, splitters and routers
-    default: []
-  teamRules:
-    description: Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and other config entries, for the services that `serviceLogins` reserves for their namespace
-    default: false
-  meshAccessLogs:
-    description: Whether the mesh's proxies log each connection or request
-    default: false
-  apiGateways:
-    description: The gateways that route calls from outside into the mesh. Each gets the intentions for its routes
-    default: {}
-  terminatingGateway:
-    description: The services outside the mesh that pods in it may call, through a gateway that checks intentions
-    default: {}
-  meshGatewayAddress:
-    type: string
-    description: The address of a load balancer in front of the mesh gateway. The meshes of peers then need no route to pods here
-    default: ''
-  gatewayPods:
-    description: The number and the size of each gateway's pods, and how slowly a rollout replaces them
-    default: {}
-  clusterDns:
-    type: string
-    description: 'Who makes Kubernetes'' DNS forward Consul''s names, so that every pod resolves them: the stack (coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)'
-    default: none
   dnsAddresses:
     description: The addresses at which the cluster's pods may call port 53, besides the pods in kube-system and 169.254.20.10. Without them, the pods may call this port at any address
     default: []
@@ -282,15 +172,6 @@ config:
   outsideAgents:
     description: The clients outside Kubernetes that may join the cluster, with their addresses
     default: {}
-  peers:
-    description: The other Consul clusters with which this one shares services, by their names in DNS. `consul-cluster peer` then connects the two
-    default: {}
-  failover:
-    description: 'The peers that answer for a service if it has no healthy instance here: for `NAME.query.consul`, and in the mesh'
-    default: {}
-  peerSilenceSeconds:
-    description: After how many seconds without a connection to a peer its instances count as unhealthy here. With 0, they keep their last status
-    default: 0
   ingressEnabled:
     description: Whether an Ingress exposes the web UI outside the Kubernetes cluster
     default: false
@@ -323,21 +204,6 @@ config:
     type: string
     description: The type of the web UI's Service. With NodePort or LoadBalancer, anybody may call the servers' HTTPS port
     default: ClusterIP
-  monitoring:
-    type: string
-    description: How Prometheus finds the agents' metrics and alerts
-    default: none
-  monitoringNamespace:
-    type: string
-    description: The namespace of Prometheus' pods, which may call the agents' HTTPS port
-    default: ''
-  metricsSinks:
-    description: Servers to which the agents send metrics, in addition to the Prometheus endpoint
-    default: {}
-  uiMetricsUrl:
-    type: string
-    description: The URL of the Prometheus server whose service metrics the web UI shows
-    default: ''
   priority:
     description: The priority of the cluster's pods. The stack creates a PriorityClass with this value
     default: 0
@@ -398,6 +264,13 @@ config:
   recursors:
     description: The DNS servers that the agents ask for names outside Consul's domain
     default: []
+  metricsSinks:
+    description: Servers to which the agents send metrics, in addition to the Prometheus endpoint
+    default: {}
+  uiMetricsUrl:
+    type: string
+    description: The URL of the Prometheus server whose service metrics the web UI shows
+    default: ''
   maxValueSize:
     type: string
     description: The largest value that agents accept in the key-value store. Large values slow down all writes
@@ -408,6 +281,133 @@ config:
   clientConfig:
     description: Additional keys for the clients' configuration file
     default: {}
+  registerPods:
+    description: Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of the service with the name of their ServiceAccount. Needs Kubernetes 1.36
+    default: false
+  registrationResources:
+    description: The resource requests and limits of the sidecar that registers a pod, which replace the default as a whole. Set them if a LimitRange refuses the default
+    default:
+      requests:
+        cpu: 20m
+        memory: 16Mi
+      limits:
+        cpu: 500m
+        memory: 64Mi
+  registerServices:
+    description: Whether the endpoints of Services in `clientNamespaces` with the annotation `consul-cluster/service` become instances in Consul
+    default: false
+  validateServices:
+    description: Whether, with `registerServices`, Kubernetes refuses a Service with a wrong annotation
+    default: true
+  serviceNamespaceSuffix:
+    description: Whether a Service is registered as `NAME-NAMESPACE`, unless its annotation gives it a name
+    default: false
+  externalServices:
+    description: Services outside Kubernetes, with the addresses of their instances. Their names are reserved. Nobody checks their health
+    default: {}
+  chartNamespace:
+    type: string
+    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
+    default: ''
+  meshNamespaces:
+    description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing and `createNamespace` is true, and gets a NetworkPolicy that closes such pods except for their Envoy
+    default: []
+  connectNativeApi:
+    type: string
+    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these versions if `meshNamespaces` or `chartNamespace` is set
+    default: auto
+  envoyImage:
+    type: string
+    description: The image of the Envoy in the pods of the mesh
+    default: envoyproxy/envoy:v1.39.3
+  envoyResources:
+    description: Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker thread for each core of the limit, or two without one
+    default:
+      requests:
+        cpu: 50m
+        memory: 48Mi
+      limits:
+        cpu: '1'
+        memory: 256Mi
+  envoyReconnectSeconds:
+    description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set it to 2 for every 100 pods in the mesh. A deleted pod keeps serving for this time plus 6 s, but for at most half of its grace period
+    default: 1
+  intentions:
+    description: Which services may call a service through the mesh. All other calls are denied
+    default: {}
+  configEntries:
+    description: Consul's config entries, such as service defaults, resolvers, splitters and routers
+    default: []
+  meshAccessLogs:
+    description: Whether the mesh's proxies log each connection or request
+    default: false
+  monitoring:
+    type: string
+    description: How Prometheus finds the agents' metrics and alerts
+    default: none
+  monitoringNamespace:
+    type: string
+    description: The namespace of Prometheus' pods, which may call the agents' HTTPS port
+    default: ''
+  teamRules:
+    description: Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and other config entries, for the services that `serviceLogins` reserves for their namespace
+    default: false
+  peers:
+    description: The other Consul clusters with which this one shares services, by their names in DNS. `consul-cluster peer` then connects the two
+    default: {}
+  failover:
+    description: 'The peers that answer for a service if it has no healthy instance here: for `NAME.query.consul`, and in the mesh'
+    default: {}
+  peerSilenceSeconds:
+    description: After how many seconds without a connection to a peer its instances count as unhealthy here. With 0, they keep their last status
+    default: 0
+  apiGateways:
+    description: The gateways that route calls from outside into the mesh. Each gets the intentions for its routes
+    default: {}
+  terminatingGateway:
+    description: The services outside the mesh that pods in it may call, through a gateway that checks intentions
+    default: {}
+  meshGatewayAddress:
+    type: string
+    description: The address of a load balancer in front of the mesh gateway. The meshes of peers then need no route to pods here
+    default: ''
+  gatewayPods:
+    description: The number and the size of each gateway's pods, and how slowly a rollout replaces them
+    default: {}
+  clusterDns:
+    type: string
+    description: 'Who makes Kubernetes'' DNS forward Consul''s names, so that every pod resolves them: the stack (coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)'
+    default: none
+  snapshotSchedule:
+    type: string
+    description: The schedule for snapshots of all data; empty turns them off
+    default: ''
+  snapshotTestSchedule:
+    type: string
+    description: The schedule for tests, which restore the last snapshot in a temporary Consul server
+    default: 30 3 * * *
+  snapshotMaxAgeHours:
+    description: The maximum age of the last tested snapshot, in hours. An alert fires later, and the test refuses older snapshots
+    default: 48
+  snapshotsKept:
+    description: How many snapshots are kept; older ones are deleted
+    default: 30
+  snapshotClaim:
+    type: string
+    description: The PersistentVolumeClaim for the snapshots, which you create
+    default: ''
+  snapshotUrl:
+    type: string
+    description: The S3-compatible bucket for the snapshots, which you create
+    default: ''
+  snapshotCredentials:
+    type: string
+    description: The Secret with the credentials for snapshotUrl
+    default: ''
+  snapshotImage:
+    type: string
+    description: The image with the program restic, which encrypts and stores the snapshots
+    default: restic/restic:0.18.1
 # end
   # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps in production.
   kubernetes:upsertExistingObjects:

@@ -5,8 +5,9 @@ from typing import Any, cast
 
 import pulumi
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.engine.output_values import has_unknown_text
-from consul_cluster.settings import Problem, Settings, SettingsError
+from consul_cluster.settings import Problem, SettingsError
 from consul_cluster.settings.parsing import holds_output
 
 _PLAIN = "a plain value: not a secret, and not an output of another resource"

@@ -13,10 +13,11 @@ from typing import Any
 
 import yaml
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.live_refusals import LIVE_REFUSALS
 from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
-from consul_cluster.settings import Entry, Settings
+from consul_cluster.settings import Entry
 
 CONTRACT = "docs/reference/outputs-contract.json"
 COMMAND = "make docs"

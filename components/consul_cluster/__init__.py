@@ -12,20 +12,21 @@ if sys.version_info < (3, 11):  # noqa: UP036 - a clone is not installed, so pip
 if TYPE_CHECKING:
     from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
     from consul_cluster.addons.mesh.envoy import mesh_sidecar
+    from consul_cluster.all_settings import Settings
     from consul_cluster.component import ConsulCluster
     from consul_cluster.outputs import Outputs
-    from consul_cluster.settings import Settings, SettingsError
+    from consul_cluster.settings import SettingsError
 
 __all__ = ["ConsulCluster", "Outputs", "Settings", "SettingsError", "Sidecar", "mesh_sidecar", "registration_sidecar"]
 
 _MODULES = {
     "ConsulCluster": "component",
     "Outputs": "outputs",
-    "Settings": "settings",
+    "Settings": "all_settings",
     "SettingsError": "settings",
-    "Sidecar": "catalog.sidecar",
-    "mesh_sidecar": "mesh.envoy",
-    "registration_sidecar": "catalog.sidecar",
+    "Sidecar": "addons.catalog.sidecar",
+    "mesh_sidecar": "addons.mesh.envoy",
+    "registration_sidecar": "addons.catalog.sidecar",
 }
 
 

@@ -17,13 +17,15 @@ from consul_cluster.kubernetes.platform_checks import platform_problems
 from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.settings import CoreSettings, SettingsError
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, unusable_cas
 
 
-def check_declaration(naming: Naming, settings: Settings, update: Update, added: Contribution, now: datetime) -> None:
+def check_declaration(
+    naming: Naming, settings: CoreSettings, update: Update, added: Contribution, now: datetime
+) -> None:
     """Raise RunError if the cluster cannot have its name or a setting."""
     if update.creates and (problem := name_problem(naming.name)):
         raise pulumi.RunError(problem)
@@ -50,14 +52,14 @@ def check_provider(opts: pulumi.ResourceOptions) -> None:
         )
 
 
-def check_changes(settings: Settings, update: Update, given: Mapping[int, GivenCa]) -> None:
+def check_changes(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa]) -> None:
     """Raise RunError if the running cluster would not survive a change. `given` are the user's own CAs."""
     fingerprints = {generation_name(CA_KEY, generation): fingerprint(ca.identity) for generation, ca in given.items()}
     if refused := refused_changes(settings, update, fingerprints):
         raise pulumi.RunError("\n".join(refused))
 
 
-def check_live_cluster(settings: Settings, update: Update, live: LiveCluster, *, depends: bool) -> list[str]:
+def check_live_cluster(settings: CoreSettings, update: Update, live: LiveCluster, *, depends: bool) -> list[str]:
     """Raise RunError if Kubernetes lacks what this update needs, or if what runs there would not survive it.
 
     If the component `depends` on other resources, they may create what Kubernetes lacks. Then return it as warnings.
@@ -68,7 +70,7 @@ def check_live_cluster(settings: Settings, update: Update, live: LiveCluster, *,
     return [f"Unless a resource in depends_on changes this, {problem}" for problem in lacking]
 
 
-def _signed_names(naming: Naming, settings: Settings) -> Sequence[str]:
+def _signed_names(naming: Naming, settings: CoreSettings) -> Sequence[str]:
     """Return the DNS names for which the cluster's CA signs certificates."""
     names = [*naming.server_dns_names(settings), *naming.client_dns_names(settings)]
     return [*names, settings.ingress_host] if settings.ingress_enabled and not settings.ingress_tls_secret else names

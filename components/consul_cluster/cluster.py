@@ -7,7 +7,7 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.changes.update import Update
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 
 @dataclass(frozen=True)
@@ -18,7 +18,7 @@ class Cluster:
     """
 
     naming: Naming
-    settings: Settings
+    settings: CoreSettings
     update: Update
     namespace: pulumi.Output[str]
 

@@ -8,6 +8,7 @@ from pydantic.alias_generators import to_camel
 
 from consul_cluster import phases
 from consul_cluster.addons.all_add_ons import AddOns
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.own_state import own_state
 from consul_cluster.changes.running_outputs import RunningOutputs, keep_outputs
 from consul_cluster.changes.stack_state import last_outputs
@@ -27,7 +28,6 @@ from consul_cluster.live_cluster import read_live_cluster
 from consul_cluster.naming import Naming
 from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, output_values, running_values
 from consul_cluster.secret_settings import component_inputs, hide, hiding
-from consul_cluster.settings import Settings
 from consul_cluster.trust.given_ca import given_cas
 from consul_cluster.update_warnings import provider_warnings, warnings
 

@@ -17,7 +17,7 @@ from consul_cluster.contribution import WARNING_SECONDS, Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings import CoreSettings, Problem
 
 # How long to wait for an answer if the update needs new volumes or APIs.
 _PLATFORM_SECONDS = 15
@@ -38,7 +38,7 @@ class LiveCluster:
 
 
 def read_live_cluster(
-    naming: Naming, settings: Settings, update: Update, added: Contribution, opts: pulumi.ResourceOptions
+    naming: Naming, settings: CoreSettings, update: Update, added: Contribution, opts: pulumi.ResourceOptions
 ) -> LiveCluster:
     """Ask the cluster of the component's provider."""
     apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]

@@ -41,7 +41,7 @@ from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
 from consul_cluster.network.ui_ingress import create_ui_ingress
 from consul_cluster.outputs import Parts
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.storage import Storage, create_storage
 from consul_cluster.trust.authority import AgentCertificates, Authority
 from consul_cluster.trust.cert_manager import try_issuers
@@ -125,7 +125,7 @@ class HealthyCore:
 
 
 def guard(
-    name: str, settings: Settings, update: Update, added: Contribution, given: Mapping[int, GivenCa], steps: Steps
+    name: str, settings: CoreSettings, update: Update, added: Contribution, given: Mapping[int, GivenCa], steps: Steps
 ) -> Credentials:
     """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
     keys = create_keys(name, settings, given, update, steps.next())
@@ -136,7 +136,7 @@ def guard(
 
 
 def lay_foundation(
-    name: str, settings: Settings, update: Update, added: Contribution, credentials: Credentials, steps: Steps
+    name: str, settings: CoreSettings, update: Update, added: Contribution, credentials: Credentials, steps: Steps
 ) -> Foundation:
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
     opts, keys, given = steps.next(), credentials.keys, credentials.given_cas

@@ -5,7 +5,7 @@ from typing import Any, Literal, cast, get_origin
 
 import pulumi
 
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 # A shorter text is in many strings by chance. Pulumi's own filter of secrets in logs has the same limit.
 _SHORTEST = 3
@@ -18,13 +18,15 @@ _ENCODED = {
 }
 
 
-def component_inputs(settings: Settings) -> dict[str, Any]:
+def component_inputs(settings: CoreSettings) -> dict[str, Any]:
     """Return the inputs of the component: its settings."""
     inputs = settings.model_dump(mode="json", by_alias=True)
     return inputs | {key: pulumi.Output.secret(value) for key, value in settings.secrets.items()}
 
 
-def hiding(settings: Settings, derived: Sequence[Any], opts: pulumi.ResourceOptions | None) -> pulumi.ResourceOptions:
+def hiding(
+    settings: CoreSettings, derived: Sequence[Any], opts: pulumi.ResourceOptions | None
+) -> pulumi.ResourceOptions:
     """Return the component's options, which hide secret settings in the inputs and outputs of all its resources.
 
     `derived` are JSON values that come from secret settings.
@@ -42,7 +44,7 @@ def hiding(settings: Settings, derived: Sequence[Any], opts: pulumi.ResourceOpti
     return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(transforms=[transform]))
 
 
-def hide(settings: Settings, derived: Sequence[Any], outputs: dict[str, Any]) -> dict[str, Any]:
+def hide(settings: CoreSettings, derived: Sequence[Any], outputs: dict[str, Any]) -> dict[str, Any]:
     """Return the component's outputs; those are secrets that contain the text of a secret setting."""
     texts = _texts(settings, derived)
     return _hide(texts, outputs) if texts else outputs
@@ -58,14 +60,14 @@ def _hide(texts: set[str], value: Any) -> Any:
     return pulumi.Output.secret(value) if isinstance(value, str) and any(text in value for text in texts) else value
 
 
-def _texts(settings: Settings, derived: Sequence[Any]) -> set[str]:
+def _texts(settings: CoreSettings, derived: Sequence[Any]) -> set[str]:
     """Return the texts to hide. Defaults, the namespace and the values of enumerations are public."""
     if not (secrets := settings.secrets):
         return set()
     public = {settings.namespace}
     found = {*_strings([*derived])}
-    for entry in Settings.entries():
-        if get_origin(Settings.model_fields[entry.name].annotation) is Literal:
+    for entry in settings.entries():
+        if get_origin(type(settings).model_fields[entry.name].annotation) is Literal:
             continue
         found.update(_strings(secrets.get(entry.key)))
         if not entry.required:

@@ -12,12 +12,12 @@ from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import provider_without_upsert
 from consul_cluster.identity import PROJECT
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
 
 
 def warnings(
-    naming: Naming, settings: Settings, update: Update, given: Mapping[int, GivenCa], now: datetime
+    naming: Naming, settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], now: datetime
 ) -> Iterator[str]:
     """Yield the warnings of an update."""
     if not update.creates:

@@ -13,7 +13,8 @@ from hypothesis import assume, given
 from hypothesis import settings as hypothesis_settings
 from hypothesis import strategies as st
 
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import SettingsError
 from tests.support.checkers import kubeconform
 from tests.support.consul import Consul
 from tests.support.manifests import Manifest, previewed

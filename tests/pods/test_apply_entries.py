@@ -9,13 +9,13 @@ from typing import Any
 import pytest
 import yaml
 
+from consul_cluster.addons.config_entries.names import KINDS
 from consul_cluster.addons.config_entries.stack_entries import entries_file
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.settings.mesh_rule_settings import KINDS
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.parsed_settings import parse
 from tests.support.scripts import write_program

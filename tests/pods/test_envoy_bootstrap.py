@@ -18,8 +18,8 @@ import grpc
 import pytest
 
 from consul_cluster import mesh_sidecar
+from consul_cluster.addons.mesh.bootstrap_keys import tracing_in
 from consul_cluster.addons.mesh.tracing import check_command
-from consul_cluster.settings.bootstrap_keys import tracing_in
 from tests.support.consul import wait_for
 from tests.support.dev_agent import free_ports
 from tests.support.gateways import tls_secret

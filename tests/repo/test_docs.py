@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from consul_cluster.settings import Settings
+from consul_cluster.all_settings import Settings
 from tests.support.environment import clean_environment
 from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR

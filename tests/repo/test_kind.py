@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from consul_cluster.settings import Settings
+from consul_cluster.all_settings import Settings
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.make.variables import kind_commands

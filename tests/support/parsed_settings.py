@@ -4,7 +4,8 @@ import json
 
 import pytest
 
-from consul_cluster.settings import PROJECT, Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import PROJECT, SettingsError
 from consul_cluster.settings.problems import NOT_SHOWN
 
 _REQUIRED = {"environment": "development", "storageNodes": '["a", "b", "c"]'}

@@ -3,13 +3,13 @@
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, VolumeArgsDict, VolumeMountArgsDict
 
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements, variables
-from consul_cluster.settings import Settings, Sidecar
+from consul_cluster.settings import CoreSettings, Sidecar
 
 TEMPORARY_MOUNT: VolumeMountArgsDict = {"name": "tmp", "mount_path": "/tmp"}  # noqa: S108 - a volume of the pod's own
 """The only writable directory of a container, except the agent's data directory."""
 
 
-def extra_volumes(settings: Settings) -> list[VolumeArgsDict]:
+def extra_volumes(settings: CoreSettings) -> list[VolumeArgsDict]:
     """Return a volume for each of `extra_volumes`."""
     volumes: list[VolumeArgsDict] = []
     for number, extra in enumerate(settings.extra_volumes):
@@ -22,7 +22,7 @@ def extra_volumes(settings: Settings) -> list[VolumeArgsDict]:
     return volumes
 
 
-def extra_mounts(settings: Settings) -> list[VolumeMountArgsDict]:
+def extra_mounts(settings: CoreSettings) -> list[VolumeMountArgsDict]:
     """Return the mounts of `extra_volumes`, for agents and their sidecars."""
     return [
         {"name": _volume(number), "mount_path": extra.mount_path, "read_only": True}
@@ -30,7 +30,7 @@ def extra_mounts(settings: Settings) -> list[VolumeMountArgsDict]:
     ]
 
 
-def sidecars(settings: Settings) -> list[ContainerArgsDict]:
+def sidecars(settings: CoreSettings) -> list[ContainerArgsDict]:
     """Return the containers that run beside each agent."""
     containers: list[ContainerArgsDict] = []
     for sidecar in settings.sidecars:
@@ -52,7 +52,7 @@ def sidecars(settings: Settings) -> list[ContainerArgsDict]:
     return containers
 
 
-def sidecar_volumes(settings: Settings) -> list[VolumeArgsDict]:
+def sidecar_volumes(settings: CoreSettings) -> list[VolumeArgsDict]:
     """Return a volume for the temporary files of each sidecar.
 
     The agent's /tmp is its own: servers write snapshots there, with all keys and tokens.

@@ -19,7 +19,7 @@ from consul_cluster.engine.order import known_after
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map
 from consul_cluster.network.services import Services
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.trust import cert_manager
 from consul_cluster.trust.authority import AgentCertificates, Authority
 from consul_cluster.trust.keys import Keys
@@ -81,7 +81,7 @@ def create_agent_config(
     return replace(files, config=create_config_map(cluster.naming.name, cluster, data, opts))
 
 
-def _certificate_files(settings: Settings, certificate: str, private_key: str) -> dict[str, str]:
+def _certificate_files(settings: CoreSettings, certificate: str, private_key: str) -> dict[str, str]:
     """Return a map from the names of the two files in the pods to their keys in the Secret.
 
     cert-manager always writes the keys `tls.crt` and `tls.key`.

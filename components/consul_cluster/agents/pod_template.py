@@ -48,7 +48,7 @@ from consul_cluster.kubernetes.pod import (
 )
 from consul_cluster.network.services import pod_port
 from consul_cluster.quorum import FAILURE_DOMAINS
-from consul_cluster.settings import Resources, Settings
+from consul_cluster.settings import CoreSettings, Resources
 
 # How long a server that should stop waits at most, if the others are no majority without it (stop.sh). Kubernetes then
 # gives it time to hand over leadership and to stop.
@@ -139,7 +139,9 @@ def max_unavailable(role: Role) -> int | str:
     return int(role.max_unavailable) if role.max_unavailable.isdecimal() else role.max_unavailable
 
 
-def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict[str, str]) -> PodTemplateSpecArgsDict:
+def pod_template(
+    settings: CoreSettings, files: AgentFiles, role: Role, labels: dict[str, str]
+) -> PodTemplateSpecArgsDict:
     """Return the template of a role's pods; `labels` select them."""
     spread = node_spread(labels, required=settings.production)
     constraints = [spread]
@@ -172,7 +174,7 @@ def pod_template(settings: Settings, files: AgentFiles, role: Role, labels: dict
     return {"metadata": with_extra(metadata, settings.extra_metadata.pods), "spec": spec}
 
 
-def _container(settings: Settings, role: Role) -> ContainerArgsDict:
+def _container(settings: CoreSettings, role: Role) -> ContainerArgsDict:
     keyring = {"KEYRING": agent_config.KEYRING, "AGENT_KEYRING": agent_config.AGENT_KEYRING}
     environment = keyring | token_environment(role.acl) | go_environment(role.resources) | role.environment
     if not settings.recursors:

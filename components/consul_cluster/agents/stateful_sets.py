@@ -36,7 +36,7 @@ from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.pending_pod import watch_stateful_set
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.scripts import shell, with_library
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.storage import Storage
 
 # 30 minutes at one probe a second, or 90 if each runs into its time-out, as without a leader: do not restart a server
@@ -215,18 +215,18 @@ def agent_specs(
     return AgentSpecs(_spec(cluster, files, servers), clients_spec)
 
 
-def watch_seconds(settings: Settings) -> int:
+def watch_seconds(settings: CoreSettings) -> int:
     """Return for how long a server with a new pod template must vote until it has started."""
     return _PRODUCTION_WATCH_SECONDS if settings.production else _DEVELOPMENT_WATCH_SECONDS
 
 
-def _watch(settings: Settings) -> list[str]:
+def _watch(settings: CoreSettings) -> list[str]:
     """Return the arguments of vote.sh."""
     only_first = [] if settings.production else [f"{agent_config.CONFIG_DIR}/{agent_config.BOOTSTRAP_FILE}"]
     return [str(watch_seconds(settings)), *only_first]
 
 
-def _has_leader(settings: Settings) -> ProbeArgsDict:
+def _has_leader(settings: CoreSettings) -> ProbeArgsDict:
     """Return the servers' readiness probe, which tolerates one round of an election.
 
     From Kubernetes 1.37 on, a rolling update deletes all outdated, unready pods at once. Without a leader, a probe
@@ -237,7 +237,7 @@ def _has_leader(settings: Settings) -> ProbeArgsDict:
     return {**HAS_LEADER, "failure_threshold": _DEFAULT_FAILURES * settings.raft_multiplier}
 
 
-def _management_generation(settings: Settings, acl: Acl | None) -> dict[str, str]:
+def _management_generation(settings: CoreSettings, acl: Acl | None) -> dict[str, str]:
     """Return an environment variable whose change restarts the servers, which do not reload the management token."""
     return {"MANAGEMENT_TOKEN_GENERATION": str(settings.management_keys[0])} if acl else {}
 
@@ -286,19 +286,19 @@ def create_clients(
     return clients
 
 
-def client_minutes(settings: Settings) -> int:
+def client_minutes(settings: CoreSettings) -> int:
     """Return how many minutes `pulumi up` waits for the clients."""
     per_client = _MINUTES_PER_CLIENT + math.ceil(settings.client_min_ready_seconds / 60)
     return _WAIT_MINUTES + settings.client_replicas * per_client
 
 
-def rollout_minutes(settings: Settings) -> int:
+def rollout_minutes(settings: CoreSettings) -> int:
     """Return how many minutes `pulumi up` waits for the servers and the clients together."""
     clients = DAEMON_SET_MINUTES if settings.client_kind == DAEMON_SET else client_minutes(settings)
     return server_minutes(settings.server_replicas) + clients
 
 
-def is_ignored(settings: Settings, live: StatefulSetSpec) -> bool:
+def is_ignored(settings: CoreSettings, live: StatefulSetSpec) -> bool:
     """Return whether Kubernetes has dropped client_max_unavailable from the StatefulSet: it needs a feature gate."""
     if settings.client_max_unavailable == ONE_AT_A_TIME:
         return False

@@ -5,7 +5,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from consul_cluster.settings import Entry, Settings
+from consul_cluster.settings import CoreSettings, Entry
 from consul_cluster.settings.generations import CERTIFICATE_KEYS, KEY_SETTINGS
 
 SERVER_SETTINGS = "serverSettings"
@@ -19,13 +19,13 @@ _KNOWN_FROM_START = {
 }
 
 
-def server_settings(settings: Settings) -> dict[str, str]:
+def server_settings(settings: CoreSettings) -> dict[str, str]:
     """Return a hash of each setting that servers know only from their start, by the setting's key."""
     values = settings.model_dump(mode="json", by_alias=True, exclude_none=True)
-    return {entry.key: _hash(values[entry.key]) for entry in Settings.entries() if _is_known_from_start(entry)}
+    return {entry.key: _hash(values[entry.key]) for entry in settings.entries() if _is_known_from_start(entry)}
 
 
-def needs_new_servers(record: Mapping[str, Any], settings: Settings) -> bool:
+def needs_new_servers(record: Mapping[str, Any], settings: CoreSettings) -> bool:
     """Return whether servers that wait for their first leader have started with other settings than these.
 
     `record` is that of the last update. A setting that it lacks did not exist then, and had the effect of its default.
@@ -35,14 +35,14 @@ def needs_new_servers(record: Mapping[str, Any], settings: Settings) -> bool:
     return bool(_changed(record, settings))
 
 
-def restarts_servers(record: Mapping[str, Any], settings: Settings) -> bool:
+def restarts_servers(record: Mapping[str, Any], settings: CoreSettings) -> bool:
     """Return whether the servers restart after the update of this `record`. They do if it has an early format."""
-    restarting = {entry.key for entry in Settings.entries() if entry.setting.change.restarts_servers}
+    restarting = {entry.key for entry in settings.entries() if entry.setting.change.restarts_servers}
     return SERVER_SETTINGS not in record or bool(restarting & _changed(record, settings))
 
 
-def _changed(record: Mapping[str, Any], settings: Settings) -> set[str]:
-    defaults = {entry.key: _hash(entry.default_value()) for entry in Settings.entries() if not entry.required}
+def _changed(record: Mapping[str, Any], settings: CoreSettings) -> set[str]:
+    defaults = {entry.key: _hash(entry.default_value()) for entry in settings.entries() if not entry.required}
     before = defaults | record[SERVER_SETTINGS]
     return {key for key, now in server_settings(settings).items() if before[key] != now}
 
@@ -66,9 +66,9 @@ _FORMAT_2 = """
 """
 
 
-def _hash_of_format_2(settings: Settings) -> str:
+def _hash_of_format_2(settings: CoreSettings) -> str:
     values = settings.model_dump(mode="json")
-    defaults = {f"{entry.name}?": entry.default for entry in Settings.entries()}
+    defaults = {f"{entry.name}?": entry.default for entry in settings.entries()}
     names = [name for name in _FORMAT_2.split() if getattr(settings, name.strip("?")) != defaults.get(name, ...)]
     counted = {name.strip("?"): values[name.strip("?")] for name in names}
     text = json.dumps(counted, separators=(",", ":"), ensure_ascii=False)

@@ -16,7 +16,7 @@ from consul_cluster.changes.update import Update
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.order import known_after
 from consul_cluster.engine.output_values import UNKNOWN, hook_value, value_of
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 if TYPE_CHECKING:
     from pulumi_kubernetes.storage.v1 import StorageClass
@@ -95,7 +95,11 @@ def _storage_classes(name: str, update: Update, opts: pulumi.ResourceOptions) ->
 
 
 def mark_healthy(
-    name: str, settings: Settings, update: Update, checks: Sequence[pulumi.Output[bool]], opts: pulumi.ResourceOptions
+    name: str,
+    settings: CoreSettings,
+    update: Update,
+    checks: Sequence[pulumi.Output[bool]],
+    opts: pulumi.ResourceOptions,
 ) -> pulumi.Stash:
     """Create and return the mark of a healthy cluster, with what its health check has confirmed.
 

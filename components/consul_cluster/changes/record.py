@@ -2,11 +2,11 @@
 
 from typing import Any
 
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 FIXED = {
     entry.key: entry.setting.change.refused_because
-    for entry in Settings.entries()
+    for entry in CoreSettings.entries()
     if entry.setting.change.refused_because
 }
 """The settings that can never change: the reason, by key."""
@@ -20,10 +20,10 @@ GOSSIP_KEY = "gossipKey"
 ACL_SEED = "aclSeed"
 SECRET_KEYS = "secretKeys"  # noqa: S105 - the name of a list of keys
 
-_RECORDED = {entry.key for entry in Settings.entries() if entry.setting.change.recorded}
+_RECORDED = {entry.key for entry in CoreSettings.entries() if entry.setting.change.recorded}
 
 
-def record(settings: Settings) -> dict[str, Any]:
+def record(settings: CoreSettings) -> dict[str, Any]:
     """Return the settings that a later change is compared with, by key, and the keys of those that are secrets."""
     values = settings.model_dump(mode="json", by_alias=True)
     recorded = {key: value for key, value in values.items() if key in _RECORDED}

@@ -5,10 +5,10 @@ from collections.abc import Mapping
 from consul_cluster.changes.attempts import restarts_servers
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.update import Update
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 
-def refused_changes(settings: Settings, update: Update, fingerprints: Mapping[str, str]) -> list[str]:
+def refused_changes(settings: CoreSettings, update: Update, fingerprints: Mapping[str, str]) -> list[str]:
     """Return a message for each change that a cluster would not survive. Nothing is refused until it was healthy once.
 
     `fingerprints` are those of the keys that the settings contain, by their names in the record.

@@ -15,7 +15,7 @@ from consul_cluster.changes.stack_state import STASH_TYPE, advertised, objects_i
 from consul_cluster.engine.stack import State, is_connected
 from consul_cluster.identity import REVISION_ANNOTATION
 from consul_cluster.naming import Naming
-from consul_cluster.settings import PROJECT, Settings, quantity
+from consul_cluster.settings import PROJECT, CoreSettings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
 
 ADOPTS = "CONSUL_CLUSTER_ADOPTS"
@@ -116,7 +116,7 @@ class Update:
         return sorted(self.accessors - {*accessors})
 
 
-def read_update(name: str, settings: Settings, state: State) -> Update:
+def read_update(name: str, settings: CoreSettings, state: State) -> Update:
     """Return what the cluster's part of the stack's state (changes.own_state) says about this update.
 
     Raises RunError if the namespace cannot change as the settings say.
@@ -124,7 +124,9 @@ def read_update(name: str, settings: Settings, state: State) -> Update:
     return update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=is_connected())
 
 
-def update_of(name: str, settings: Settings, state: State, *, adopts: bool = False, connected: bool = True) -> Update:
+def update_of(
+    name: str, settings: CoreSettings, state: State, *, adopts: bool = False, connected: bool = True
+) -> Update:
     """Return this update of the cluster `name`. Pure; `connected` is whether the program can read from Kubernetes.
 
     Raises RunError if the namespace cannot change as the settings say.
@@ -214,7 +216,7 @@ def _assigned_class(naming: Naming, before: Mapping[str, Any], state: State) -> 
     return "" if before.get("storageNodes") else next((each["spec"].get("storageClassName", "") for each in claims), "")
 
 
-def _prepares(settings: Settings, confirmed: Mapping[str, Any]) -> bool:
+def _prepares(settings: CoreSettings, confirmed: Mapping[str, Any]) -> bool:
     """Return whether the servers of a healthy cluster prepare this update, which must not change them before."""
     if settings.allow_degraded or (settings.acl_enabled and not confirmed["aclEnabled"]):
         # The update brings servers back, or their ACLs. They can neither create tokens nor save a snapshot before.
@@ -223,10 +225,10 @@ def _prepares(settings: Settings, confirmed: Mapping[str, Any]) -> bool:
     other_tokens = settings.acl_enabled and any(before[key] != declared[key] for key in TOKEN_SETTINGS)
     # Early versions did not confirm the image.
     upgrades = confirmed.get("image", settings.image) != settings.image
-    return other_tokens or (upgrades and bool(settings.snapshot_schedule))
+    return other_tokens or (upgrades and settings.prepares_upgrades)
 
 
-def _check_owner(settings: Settings, before: Mapping[str, Any], *, has_namespace: bool) -> None:
+def _check_owner(settings: CoreSettings, before: Mapping[str, Any], *, has_namespace: bool) -> None:
     """Raise RunError if the stack would delete the namespace that it goes on to use, or take over that of others."""
     if settings.create_namespace:
         changes = before.get("namespace") == settings.namespace and not before.get("createNamespace", True)
@@ -250,7 +252,7 @@ def _with_namespace(before: list[str], namespace: str) -> list[str]:
     return before if namespace in before else [*before, namespace]
 
 
-def _grows(before: Mapping[str, Any], settings: Settings) -> bool:
+def _grows(before: Mapping[str, Any], settings: CoreSettings) -> bool:
     """Return whether the volumes of a StorageClass become larger whose name is no secret: IDs of resources have it."""
     size = before.get("storageSize", settings.storage_size)
     return "storageClass" not in settings.secrets and quantity(settings.storage_size) > quantity(size)

@@ -13,7 +13,7 @@ from typing import Any
 
 from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
 
 DESCRIPTION_PREFIX = "consul-cluster "
@@ -95,7 +95,7 @@ DNS = "dns"
 METRICS = "metrics"
 
 
-def all_tokens(naming: Naming, settings: Settings, others: Iterable[Token] = ()) -> dict[str, Token]:
+def all_tokens(naming: Naming, settings: CoreSettings, others: Iterable[Token] = ()) -> dict[str, Token]:
     """Return the tokens of a cluster, and `others`, by name; none without ACLs."""
     if not settings.acl_enabled:
         return {}
@@ -103,7 +103,7 @@ def all_tokens(naming: Naming, settings: Settings, others: Iterable[Token] = ())
     return {token.name: token for token in tokens}
 
 
-def _own_tokens(naming: Naming, settings: Settings) -> Iterator[Token]:
+def _own_tokens(naming: Naming, settings: CoreSettings) -> Iterator[Token]:
     """Yield the cluster's own tokens: for management, the agents, DNS, its Jobs, and metrics."""
     # https://developer.hashicorp.com/consul/docs/security/acl/acl-policies#global-management
     yield Token(MANAGEMENT, settings.management_keys, policy="global-management")
@@ -131,7 +131,7 @@ def outside_token(agent: str) -> str:
     return f"outside-{agent}"
 
 
-def service_tokens(settings: Settings) -> Iterator[Token]:
+def service_tokens(settings: CoreSettings) -> Iterator[Token]:
     """Yield a token for each entry of `serviceTokens`: it may register that service, and read the catalog."""
     for entry in settings.service_tokens:
         yield Token(f"service-{entry}", settings.service_keys, service=entry.partition("/")[0])
@@ -146,7 +146,7 @@ ACCESS_POLICY_PREFIX = _POLICY_PREFIX + access_token("")
 """The beginning of the name of the policy of each entry of `accessTokens`. The entry's name follows."""
 
 
-def _access_tokens(settings: Settings) -> Iterator[Token]:
+def _access_tokens(settings: CoreSettings) -> Iterator[Token]:
     """Yield a token for each entry of `accessTokens`."""
     for name, entry in settings.access_tokens.items():
         rules = (f'{resource}_prefix "{prefix}" {{ policy = "{level}" }}\n' for resource, prefix, level in entry.rules)

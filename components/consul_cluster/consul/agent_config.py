@@ -10,7 +10,7 @@ from typing import Any
 
 from consul_cluster.image_references import tag_version
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings, quantity
+from consul_cluster.settings import CoreSettings, quantity
 from consul_cluster.settings.consul_settings import DEFAULT_VALUE_BYTES
 
 # Consul's own default ports, https://developer.hashicorp.com/consul/docs/install/ports
@@ -110,7 +110,7 @@ FORMED_FILE = "formed"
 RELOAD_MINUTES = 8
 
 
-def election_seconds(settings: Settings) -> int:
+def election_seconds(settings: CoreSettings) -> int:
     """Return after how many seconds without a leader a script assumes that no majority is left to elect one."""
     return _ELECTION_SECONDS + _ELECTION_SECONDS_PER_MULTIPLIER * settings.raft_multiplier
 
@@ -125,7 +125,7 @@ def join_url(naming: Naming) -> str:
     return f"{OWN_URL}/v1/agent/join/{naming.host(naming.name)}"
 
 
-def server_config(settings: Settings, retry_join: str) -> dict[str, Any]:
+def server_config(settings: CoreSettings, retry_join: str) -> dict[str, Any]:
     """Return server.json, which does not depend on the number of servers.
 
     `retry_join` is a DNS name that resolves to all servers.
@@ -152,7 +152,7 @@ def server_config(settings: Settings, retry_join: str) -> dict[str, Any]:
     }
 
 
-def client_config(settings: Settings, retry_join: str) -> dict[str, Any]:
+def client_config(settings: CoreSettings, retry_join: str) -> dict[str, Any]:
     """Return client.json."""
     config = _agent_config(settings, retry_join)
     # The API uses this certificate, which has the Service's name. For RPC, the servers issue another certificate to
@@ -162,7 +162,7 @@ def client_config(settings: Settings, retry_join: str) -> dict[str, Any]:
     return config | {"server": False, "leave_on_terminate": True, "auto_encrypt": {"tls": True}}
 
 
-def bootstrap_config(settings: Settings) -> dict[str, Any]:
+def bootstrap_config(settings: CoreSettings) -> dict[str, Any]:
     """Return bootstrap.json. Consul reads it only when the cluster bootstraps, so a change restarts no pod."""
     return {"bootstrap_expect": settings.server_replicas}
 
@@ -181,7 +181,7 @@ def stable_client_config(client: str, address: str) -> dict[str, Any]:
     return address_config(address) | {"node_id": str(node_id), "leave_on_terminate": False}
 
 
-def default_config(settings: Settings) -> dict[str, Any]:
+def default_config(settings: CoreSettings) -> dict[str, Any]:
     """Return the keys of all agents for which the cluster's owner may set other values."""
     protocols = ["http", "rpc", *(["grpc"] if tag_version(settings.image) >= _LIMITS_GRPC_CONNECTIONS else [])]
     limits: dict[str, Any] = {f"{protocol}_max_conns_per_client": MAX_CONNECTIONS for protocol in protocols}
@@ -208,7 +208,7 @@ def default_client_config() -> dict[str, Any]:
     return {"dns_config": {"use_cache": True, "cache_max_age": "1ms"}}
 
 
-def size_limits(settings: Settings) -> dict[str, int]:
+def size_limits(settings: CoreSettings) -> dict[str, int]:
     """Return the keys of the stanza `limits` for `max_value_size`; none for Consul's default.
 
     Only the agent that gets a call checks them. A transaction has its values in base64.
@@ -221,7 +221,7 @@ def size_limits(settings: Settings) -> dict[str, int]:
 _SINKS = {"statsd": "statsd_address", "dogstatsd": "dogstatsd_addr", "statsite": "statsite_address"}
 
 
-def _agent_config(settings: Settings, retry_join: str) -> dict[str, Any]:
+def _agent_config(settings: CoreSettings, retry_join: str) -> dict[str, Any]:
     sinks = {_SINKS[sink]: address for sink, address in settings.metrics_sinks.model_dump(exclude_none=True).items()}
     return {
         "datacenter": settings.datacenter,

@@ -17,7 +17,7 @@ from consul_cluster.consul.agent_config import (
 )
 from consul_cluster.identity import PROJECT
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 
 # Keys that this program sets: in other files, in arguments, through settings of their own, or not at all, because the
@@ -44,7 +44,7 @@ _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.
 
 
 def agent_configs(
-    naming: Naming, settings: Settings, stanzas: Mapping[str, Any], server_defaults: Mapping[str, Any]
+    naming: Naming, settings: CoreSettings, stanzas: Mapping[str, Any], server_defaults: Mapping[str, Any]
 ) -> dict[str, dict[str, Any]]:
     """Return the configuration of the servers and of the clients, by the name of its file.
 
@@ -59,7 +59,7 @@ def agent_configs(
     }
 
 
-def refused_configs(naming: Naming, settings: Settings, stanzas: Mapping[str, Any]) -> Iterator[Problem]:
+def refused_configs(naming: Naming, settings: CoreSettings, stanzas: Mapping[str, Any]) -> Iterator[Problem]:
     """Yield a problem for each setting with configuration that needs a token, or belongs to this program.
 
     `stanzas` are those that add-ons give to all agents.
@@ -81,7 +81,7 @@ def refused_configs(naming: Naming, settings: Settings, stanzas: Mapping[str, An
             yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed="")
 
 
-def unequal_limits(naming: Naming, settings: Settings) -> Iterator[str]:
+def unequal_limits(naming: Naming, settings: CoreSettings) -> Iterator[str]:
     """Yield a warning if servers and clients accept values of different sizes."""
     configs = agent_configs(naming, settings, {}, {}).values()
     sizes = [_value_of(config["limits"], "kv_max_value_size") for config in configs]

@@ -6,7 +6,7 @@ from typing import Any
 from consul_cluster.consul.acl_tokens import acl_stanza
 from consul_cluster.consul.agent_config import size_limits, tls_stanza
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings import CoreSettings, Problem
 
 # As in HashiCorp's packages for Linux, https://developer.hashicorp.com/consul/docs/deploy/server/vm/requirements
 _DATA_DIR = "/opt/consul"
@@ -14,7 +14,7 @@ _CA_FILE = "/etc/consul.d/ca.pem"
 
 
 def outside_config(
-    settings: Settings, agent: str, gossip_key: str, token: str | None, stanzas: Mapping[str, Any]
+    settings: CoreSettings, agent: str, gossip_key: str, token: str | None, stanzas: Mapping[str, Any]
 ) -> dict[str, Any]:
     """Return the configuration file of an agent in `outside_agents`; `token` is its ACL token, if there are ACLs.
 
@@ -39,7 +39,7 @@ def outside_config(
     return config | ({"acl": acl_stanza({"agent": token, "dns": token})} if token else {})
 
 
-def unusable_names(naming: Naming, settings: Settings) -> Iterator[Problem]:
+def unusable_names(naming: Naming, settings: CoreSettings) -> Iterator[Problem]:
     """Yield a problem if agents outside Kubernetes have names that pods of this cluster could have."""
     for agent, address in settings.outside_agents.items():
         if agent.startswith(f"{naming.name}-"):

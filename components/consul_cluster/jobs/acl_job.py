@@ -60,9 +60,7 @@ def create_acl_job(
         "NAMESPACE_LOGINS": " ".join(namespace_methods(settings.login_namespaces)),
         "ACCESS_LOGINS": " ".join(login_methods(settings.access_logins)),
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
-        "RESERVED_NAMES": "|".join(
-            [cluster.naming.reserved_services, *settings.login_services, *settings.external_services]
-        ),
+        "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.reserved_names]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         **{name: value for step in steps for name, value in step.environment.items()},
     }

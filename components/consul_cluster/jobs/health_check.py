@@ -19,7 +19,7 @@ from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
 from consul_cluster.kubernetes.immutable import create_config_map
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.trust.authority import AgentCertificates
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.keys import Keys
@@ -111,7 +111,7 @@ def create_health_check(
 
 
 def _certificate_environment(
-    settings: Settings, certificates: AgentCertificates | None
+    settings: CoreSettings, certificates: AgentCertificates | None
 ) -> dict[str, pulumi.Input[str]]:
     """Return the environment variables by which the health check recognizes the agents' current certificates.
 

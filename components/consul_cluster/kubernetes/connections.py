@@ -6,7 +6,7 @@ from ipaddress import ip_network
 from pulumi_kubernetes.networking.v1 import NetworkPolicyPeerArgsDict, NetworkPolicyPortArgsDict
 
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 Peers = list[NetworkPolicyPeerArgsDict]
 Ports = list[NetworkPolicyPortArgsDict]
@@ -57,7 +57,7 @@ def workload_pods(naming: Naming, *workloads: str) -> Peers:
     return [pods for workload in workloads for pods in with_labels(naming.workload_labels(workload))]
 
 
-def openshift_dns(settings: Settings) -> Peers:
+def openshift_dns(settings: CoreSettings) -> Peers:
     """Return the namespace of OpenShift's DNS; nothing on another Kubernetes.
 
     https://docs.redhat.com/en/documentation/openshift_container_platform/4.20/html/networking_operators/dns-operator

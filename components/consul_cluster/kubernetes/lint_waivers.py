@@ -3,7 +3,7 @@
 Those of a pod template are set on the StatefulSet or Job, not on its pod template, so a changed waiver restarts no pod.
 """
 
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 _PULL_POLICY = "with Always, no pod could come back while the registry is away"
 _DIGEST = "the image is pinned by its tag; set consul-cluster:image to one with a digest, and this exception goes"
@@ -26,7 +26,7 @@ PROBE_WAIVER = LIVENESS_WAIVER | {"checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 """The annotations for a pod without probes that runs for good."""
 
 
-def waivers(settings: Settings) -> dict[str, str]:
+def waivers(settings: CoreSettings) -> dict[str, str]:
     """Return the annotations for an object with a pod template.
 
     https://github.com/zegl/kube-score#ignoring-a-test,

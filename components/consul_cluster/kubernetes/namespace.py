@@ -20,7 +20,7 @@ from consul_cluster.engine.stack import stack_name
 from consul_cluster.identity import PROJECT
 from consul_cluster.kubernetes.protection import protected, retained
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 # https://kubernetes.io/docs/concepts/security/pod-security-admission/
 _POD_SECURITY = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "audit", "warn")}
@@ -29,7 +29,7 @@ _OWNER = f"{PROJECT}/owner"
 
 
 def refuse_takeover(
-    naming: Naming, settings: Settings, update: Update, component: pulumi.Resource, opts: pulumi.ResourceOptions
+    naming: Naming, settings: CoreSettings, update: Update, component: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> None:
     """Raise RunError if this update would take over the namespace of others, or the Secrets of a running cluster.
 
@@ -61,7 +61,7 @@ def _has_data(namespace: str, secret: str, component: pulumi.Resource, opts: pul
     return bool(result_of(value_of(Secret.get(f"{secret}-existing", f"{namespace}/{secret}", hidden).data)))
 
 
-def create_namespace(naming: Naming, settings: Settings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
+def create_namespace(naming: Naming, settings: CoreSettings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
     """Create the namespace, unless the settings say that it exists. Return the cluster in it.
 
     In production `pulumi destroy` keeps it: deleting it would delete the volumes' claims.
@@ -96,7 +96,9 @@ def create_namespace(naming: Naming, settings: Settings, update: Update, opts: p
     return Cluster(naming, settings, update, namespace.metadata.apply(name) if may_be_used else namespace.metadata.name)
 
 
-def ensure_namespace(name: str, namespace: str, settings: Settings, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
+def ensure_namespace(
+    name: str, namespace: str, settings: CoreSettings, opts: pulumi.ResourceOptions
+) -> pulumi.Output[str]:
     """Create a namespace for the pods of others, unless `create_namespace` is false. Return its name.
 
     It may exist already, and it has the objects of others. So the stack neither changes nor deletes it.

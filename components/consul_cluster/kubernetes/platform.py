@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.identity import HOSTNAME_LABEL
-from consul_cluster.settings import Settings, Toleration
+from consul_cluster.settings import CoreSettings, Toleration
 
 _DEFAULT_CLASS = (
     "storageclass.kubernetes.io/is-default-class",
@@ -34,7 +34,7 @@ class Node(NamedTuple):
         """Return whether the node has all these labels."""
         return labels.items() <= self.labels.items()
 
-    def obstacle(self, settings: Settings) -> str:
+    def obstacle(self, settings: CoreSettings) -> str:
         """Return why no agent can run on the node, or an empty string."""
         for key, value in settings.node_selector.items():
             if not self.matches({key: value}):
@@ -85,7 +85,7 @@ class Platform:
     """The needed APIs that are missing, each with the version of Kubernetes."""
 
 
-def needed_apis(settings: Settings) -> Iterator[Api]:
+def needed_apis(settings: CoreSettings) -> Iterator[Api]:
     """Yield the APIs that these settings need."""
     if any(str(generation) in settings.ca_issuers for generation in settings.ca_keys):
         yield _CERTIFICATES

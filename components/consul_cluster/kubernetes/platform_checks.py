@@ -10,19 +10,19 @@ from consul_cluster.changes.update import Update
 from consul_cluster.identity import HOSTNAME_LABEL, PROJECT, ZONE_LABEL
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, listed
 from consul_cluster.quorum import FAILURE_DOMAINS
-from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 
 _OPENSHIFT_LABEL = "node.openshift.io/os_id"
 
 
-def platform_problems(settings: Settings, update: Update, platform: Platform) -> Iterator[Problem]:
+def platform_problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
     """Yield the settings that cannot work on this Kubernetes. The volumes of running servers are not judged."""
     for problem in _problems(settings, update, platform):
         yield problem._replace(allowed="")
 
 
-def _problems(settings: Settings, update: Update, platform: Platform) -> Iterator[Problem]:
+def _problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
     if isinstance(platform.nodes, Sequence):
         for ordinal in update.new_volumes:
             if ordinal < len(settings.storage_nodes):
@@ -38,7 +38,7 @@ def _problems(settings: Settings, update: Update, platform: Platform) -> Iterato
             yield settings.problem(api.setting, NOT_SHOWN if isinstance(value, dict) else value, api.absence(version))
 
 
-def _missing_node(settings: Settings, ordinal: int, nodes: Sequence[Node]) -> Iterator[Problem]:
+def _missing_node(settings: CoreSettings, ordinal: int, nodes: Sequence[Node]) -> Iterator[Problem]:
     wanted, hostnames = settings.storage_nodes[ordinal], {node.name: node.hostname for node in nodes}
     if wanted in hostnames.values():
         return
@@ -48,7 +48,7 @@ def _missing_node(settings: Settings, ordinal: int, nodes: Sequence[Node]) -> It
     yield settings.problem("storage_nodes", wanted, reason, f"[{ordinal}]")
 
 
-def _single_zone(settings: Settings, nodes: Sequence[Node]) -> Iterator[Problem]:
+def _single_zone(settings: CoreSettings, nodes: Sequence[Node]) -> Iterator[Problem]:
     """Yield a problem if a required spread would hold with all servers in one zone, where their volumes stay."""
     zones = _zones(settings, nodes)
     # An autoscaler may add the first node of a pool in any zone.
@@ -59,12 +59,12 @@ def _single_zone(settings: Settings, nodes: Sequence[Node]) -> Iterator[Problem]
         yield settings.problem("zone_spread", settings.zone_spread, reason)
 
 
-def _zones(settings: Settings, nodes: Sequence[Node]) -> list[str]:
+def _zones(settings: CoreSettings, nodes: Sequence[Node]) -> list[str]:
     selected = (node for node in nodes if node.matches(settings.node_selector))
     return sorted({node.labels[ZONE_LABEL] for node in selected if ZONE_LABEL in node.labels})
 
 
-def platform_warnings(settings: Settings, update: Update, platform: Platform) -> Iterator[str]:
+def platform_warnings(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[str]:
     """Yield what may not work on this Kubernetes."""
     if isinstance(platform.nodes, Sequence):
         yield from _node_warnings(settings, update, platform.nodes)
@@ -79,7 +79,7 @@ def platform_warnings(settings: Settings, update: Update, platform: Platform) ->
         )
 
 
-def _node_warnings(settings: Settings, update: Update, nodes: Sequence[Node]) -> Iterator[str]:
+def _node_warnings(settings: CoreSettings, update: Update, nodes: Sequence[Node]) -> Iterator[str]:
     obstacles = {node.hostname: node.obstacle(settings) for node in nodes}
     usable = [node.name for node in nodes if not obstacles[node.hostname]]
     needed = FAILURE_DOMAINS if settings.production else 1

@@ -19,7 +19,7 @@ from pulumi_kubernetes.core.v1 import (
 )
 
 from consul_cluster.identity import HOSTNAME_LABEL
-from consul_cluster.settings import ResourceAmounts, Resources, Settings, Toleration
+from consul_cluster.settings import CoreSettings, ResourceAmounts, Resources, Toleration
 
 # A user ID above 10000 collides with no user of the node (checkov CKV_K8S_40). The pod can run without the image's own
 # user, 100, because its files belong to the pod's group.
@@ -50,7 +50,7 @@ FILE_MODE = 0o440
 
 
 def pod_spec(
-    settings: Settings, service_account: str, containers: list[ContainerArgsDict], volumes: list[VolumeArgsDict]
+    settings: CoreSettings, service_account: str, containers: list[ContainerArgsDict], volumes: list[VolumeArgsDict]
 ) -> PodSpecArgsDict:
     """Return the spec of a pod without access to Kubernetes' API."""
     spec: PodSpecArgsDict = {

@@ -2,17 +2,21 @@
 
 from collections.abc import Sequence
 from itertools import cycle, islice
+from typing import TypeVar
 
 from consul_cluster.changes.update import Update
 from consul_cluster.identity import LOCAL_DISK_LABELS
 from consul_cluster.kubernetes.platform import Classes, Platform, listed
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.settings import CoreSettings, SettingsError
 from consul_cluster.settings.problems import Problem
 
 _LABEL = ",".join(f"{key}={value}" for key, value in LOCAL_DISK_LABELS.items())
 
 
-def with_storage(settings: Settings, update: Update, platform: Platform, *, depends: bool = False) -> Settings:
+S = TypeVar("S", bound=CoreSettings)
+
+
+def with_storage(settings: S, update: Update, platform: Platform, *, depends: bool = False) -> S:
     """Return the settings with a StorageClass or with nodes. With neither, Kubernetes assigns its default class.
 
     Raises SettingsError if Kubernetes has no place for the data, unless the component `depends` on other resources,
@@ -37,7 +41,7 @@ def _can_be_kept(update: Update, platform: Platform) -> bool:
     return update.storage_class in classes.names if isinstance(classes, Classes) else bool(update.storage_class)
 
 
-def _choose(settings: Settings, platform: Platform, *, depends: bool) -> tuple[str, Sequence[str]]:
+def _choose(settings: CoreSettings, platform: Platform, *, depends: bool) -> tuple[str, Sequence[str]]:
     nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
     if with_disk := [node for node in nodes if node.matches(settings.node_selector | LOCAL_DISK_LABELS)]:
         usable = [node for node in with_disk if not node.obstacle(settings)] or with_disk
@@ -54,7 +58,7 @@ def _choose(settings: Settings, platform: Platform, *, depends: bool) -> tuple[s
     return classes.default, ()
 
 
-def described_storage(chosen: Settings) -> str:
+def described_storage(chosen: CoreSettings) -> str:
     """Return the message about what `with_storage` has chosen."""
     place = "the default StorageClass"
     if chosen.storage_nodes:

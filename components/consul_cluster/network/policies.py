@@ -32,7 +32,7 @@ from consul_cluster.kubernetes.connections import (
     workload_pods,
 )
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings, port_of
+from consul_cluster.settings import CoreSettings, port_of
 
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
 # (https://kubernetes.io/docs/tasks/administer-cluster/nodelocaldns/).
@@ -52,7 +52,7 @@ def create_network_policies(
     return [NetworkPolicy(name, metadata=cluster.metadata(name), spec=spec, opts=opts) for name, spec in specs.items()]
 
 
-def allowed_connections(naming: Naming, settings: Settings, added: Contribution) -> Iterator[Connection]:
+def allowed_connections(naming: Naming, settings: CoreSettings, added: Contribution) -> Iterator[Connection]:
     """Yield who may call whom at which ports. Pure.
 
     Connections that depend on a setting come last: a setting then adds rules to a policy and moves no others.
@@ -111,7 +111,7 @@ def allowed_connections(naming: Naming, settings: Settings, added: Contribution)
     yield from added.connections
 
 
-def policy_specs(naming: Naming, settings: Settings, added: Contribution) -> dict[str, NetworkPolicySpecArgsDict]:
+def policy_specs(naming: Naming, settings: CoreSettings, added: Contribution) -> dict[str, NetworkPolicySpecArgsDict]:
     """Return the specs of the NetworkPolicies by their names. Pure."""
     connections = list(allowed_connections(naming, settings, added))
     pods = {

@@ -16,7 +16,7 @@ from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.naming import Naming
-from consul_cluster.settings import ObjectMetadata, Problem, Settings
+from consul_cluster.settings import CoreSettings, ObjectMetadata, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 
@@ -122,7 +122,7 @@ def coredns_block(cluster: Cluster, services: Services) -> pulumi.Output[str]:
     return services.dns.spec.apply(lambda spec: f"{domain}:53 {{\n    forward . {dns_host(spec)}\n}}\n")
 
 
-def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) -> Iterator[Problem]:
+def unknown_services(naming: Naming, settings: CoreSettings, others: Sequence[str]) -> Iterator[Problem]:
     """Yield a problem if `service_metadata` has a name that is neither a Service here nor in `others`. Pure."""
     servers = naming.server_pods(settings.server_replicas)
     names = [
@@ -137,7 +137,7 @@ def unknown_services(naming: Naming, settings: Settings, others: Sequence[str]) 
         yield settings.problem("service_metadata", NOT_SHOWN, reason, as_path(unknown[0]))._replace(allowed="")
 
 
-def _stable_clients(naming: Naming, settings: Settings) -> Sequence[str]:
+def _stable_clients(naming: Naming, settings: CoreSettings) -> Sequence[str]:
     """Return the names of the clients that have a Service of their own."""
     return naming.client_pods(min(settings.client_replicas, _MOST_CLIENT_SERVICES) if settings.stable_clients else 0)
 

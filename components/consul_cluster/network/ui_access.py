@@ -17,7 +17,7 @@ from consul_cluster.engine.output_values import value_of
 from consul_cluster.engine.provider_config import provider_config
 from consul_cluster.naming import Naming
 from consul_cluster.polling import poll
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 _CALL_SECONDS = 3
 
@@ -43,7 +43,7 @@ def announce_ui(
     pulumi.Output.all(*(resource.id for resource in after)).apply(announce)
 
 
-def way_to_ui(naming: Naming, settings: Settings, obstacle: str, context: str = "") -> str:
+def way_to_ui(naming: Naming, settings: CoreSettings, obstacle: str, context: str = "") -> str:
     """Return the message. `obstacle` is why the Ingress does not work, and `context` that of the provider. Pure."""
     kubectl = f"kubectl {f'--context {context} ' if context else ''}-n {naming.namespace}"
     lines = [f"The Ingress at {settings.ui_url} does not lead to the web UI: {obstacle}"] if obstacle else []
@@ -60,7 +60,7 @@ def way_to_ui(naming: Naming, settings: Settings, obstacle: str, context: str = 
     return "\n".join(lines)
 
 
-def ingress_obstacle(settings: Settings, ca: str) -> str:
+def ingress_obstacle(settings: CoreSettings, ca: str) -> str:
     """Call Consul through the Ingress, as a browser does. Return why that fails, or an empty string."""
     obstacle = ""
     for _ in poll(_CONTROLLER_SECONDS):
@@ -80,7 +80,7 @@ def ingress_obstacle(settings: Settings, ca: str) -> str:
     return obstacle
 
 
-def _status(settings: Settings, ca: str) -> int:
+def _status(settings: CoreSettings, ca: str) -> int:
     host, port = settings.ingress_host, settings.ingress_port
     # Browsers resolve such names by themselves (RFC 6761), and not every operating system does.
     address = "127.0.0.1" if f".{host}".endswith(".localhost") else host

@@ -1,11 +1,11 @@
-"""A stack's settings: one file for each topic, all of them in one model (`all_settings`), and errors (`problems`).
+"""The core's settings: one file for each topic, all of them in one model (`core_settings`), and errors (`problems`).
 
 Of Pulumi they use only the type of outputs, and the error that it shows without a traceback. Settings are validated
 before the first resource is registered.
 """
 
 from consul_cluster.identity import PROJECT
-from consul_cluster.settings.all_settings import Settings
+from consul_cluster.settings.core_settings import CoreSettings
 from consul_cluster.settings.pod_settings import OWN_VARIABLES, ObjectMetadata, Sidecar
 from consul_cluster.settings.problems import Problem, SettingsError
 from consul_cluster.settings.quantities import quantity
@@ -18,12 +18,12 @@ __all__ = [
     "MOST_SERVERS",
     "OWN_VARIABLES",
     "PROJECT",
+    "CoreSettings",
     "Entry",
     "ObjectMetadata",
     "Problem",
     "ResourceAmounts",
     "Resources",
-    "Settings",
     "SettingsError",
     "Sidecar",
     "Toleration",

@@ -11,21 +11,10 @@ from pydantic import AfterValidator
 from consul_cluster.settings.access_rules import ACCESS_ALLOWED, AccessToken, Account
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN
-from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded, rolling
+from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.validation_errors import as_path
-from consul_cluster.settings.value_types import (
-    RESOURCES_ALLOWED,
-    Label,
-    OptionalLabel,
-    ResourceAmounts,
-    Resources,
-    Word,
-    at_most,
-    distinct,
-    matching,
-    only,
-)
+from consul_cluster.settings.value_types import Label, Word, at_most, distinct, matching, only
 from consul_cluster.settings.written_forms import UUID
 
 
@@ -40,10 +29,9 @@ _MOST_LOGINS = 1000
 # In the name of an auth method: validAuthMethodName in Consul's acl/validation.go.
 _MOST_METHOD_CHARACTERS = 128
 
-# A ResourceQuota may demand each of the four.
-DEFAULT_REGISTRATION_RESOURCES = Resources(
-    requests=ResourceAmounts(cpu="20m", memory="16Mi"), limits=ResourceAmounts(cpu="500m", memory="64Mi")
-)
+
+NO_TOKENS = "aclEnabled is false, so Consul has no tokens: remove one of the settings"
+"""Why a setting that asks for a token cannot be used."""
 
 _NOT_CONSUL = "a service other than consul"
 
@@ -115,41 +103,16 @@ class AccessSettings(Topic):
             secret=False,
         ),
     ] = {}
-    register_pods: Annotated[
-        bool,
-        Setting(
-            purpose="Whether pods in `clientNamespaces` with the annotation `consul-cluster/port` become instances of "
-            "the service with the name of their ServiceAccount. Needs Kubernetes 1.36",
-            allowed="true or false; true only with clientNamespaces and a client",
-            change=Change("in place, for pods that are created afterwards; `false` revokes the tokens that pods have"),
-        ),
-    ] = False
-    registration_resources: Annotated[
-        Resources,
-        Setting(
-            purpose="The resource requests and limits of the sidecar that registers a pod, which replace the default "
-            "as a whole. Set them if a LimitRange refuses the default",
-            allowed=RESOURCES_ALLOWED,
-            change=Change("in place, for pods that are created afterwards"),
-        ),
-    ] = DEFAULT_REGISTRATION_RESOURCES
-    chart_namespace: Annotated[
-        OptionalLabel,
-        Setting(
-            purpose="The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and "
-            "it gets a Secret with the CA certificate and a token that may change ACLs",
-            allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
-            change=rolling(
-                "in place, or a rolling update if it changes what `connectNativeApi: auto` does; removing it revokes "
-                "the token and keeps the namespace"
-            ),
-        ),
-    ] = ""
 
     @property
     def login_namespaces(self) -> tuple[str, ...]:
-        """Return the namespaces whose ServiceAccounts may log in without an entry in `service_logins`."""
-        return self.client_namespaces if self.register_pods and self.acl_enabled else ()
+        """Return the namespaces whose ServiceAccounts may all log in. Only an add-on's settings name any."""
+        return ()
+
+    @property
+    def reserved_names(self) -> list[str]:
+        """Return the services for which these ServiceAccounts may not log in. An add-on's settings may name more."""
+        return self.login_services
 
     @property
     def access_logins(self) -> list[str]:
@@ -172,13 +135,11 @@ class AccessSettings(Topic):
         return sorted({entry.partition("/")[2] for entry in self.service_logins})
 
     def _conflicts(self) -> Iterator[Conflict]:
-        if self.register_pods and not self.client_namespaces:
-            yield Conflict(["register_pods"], "add the namespaces of the pods to clientNamespaces")
         if self.production and not self.acl_enabled:
             yield Conflict(["acl_enabled"])
-        for name in ("service_tokens", "service_logins", "access_tokens", "chart_namespace"):
+        for name in ("service_tokens", "service_logins", "access_tokens"):
             if getattr(self, name) and not self.acl_enabled:
-                yield Conflict([name], "aclEnabled is false, so Consul has no tokens: remove one of the settings")
+                yield Conflict([name], NO_TOKENS)
         if self.acl_enabled:
             yield from islice(self._unusable_logins(), 1)
 

@@ -57,7 +57,7 @@ class ClusterSettings(Topic):
         bool,
         Setting(
             purpose="Whether the stack creates the namespace. If false, it must exist, and may contain other objects; "
-            "`chartNamespace` and `meshNamespaces` must then exist too",
+            "the stack then creates no namespace for an add-on either",
             allowed="true or false",
             change=refused(
                 "Pulumi would delete the namespace with everything in it, or take over one that it did not create"

@@ -141,14 +141,23 @@ class KeySettings(Topic):
     agent_keys: Annotated[
         Generations,
         token_generations(
-            "the tokens of agents, DNS, gateways and the health check",
-            "a new first number: rolling update of the gateways; else in place",
+            "the tokens of agents, DNS, Jobs and the pods of add-ons",
+            "in place, restarts no agent; a new first number replaces pods of add-ons",
         ),
     ] = (1,)
     metrics_keys: Annotated[Generations, token_generations("the metrics token")] = (1,)
     service_keys: Annotated[
-        Generations, token_generations("the tokens of serviceTokens, accessTokens, outsideAgents and chartNamespace")
+        Generations, token_generations("the tokens of others, such as serviceTokens, accessTokens and outsideAgents")
     ] = (1,)
+    snapshot_key: Annotated[
+        int,
+        Field(ge=1, le=99),
+        Setting(
+            purpose="The generation of the password that encrypts the snapshots",
+            allowed="a number from 1 to 99",
+            change=guarded("in place: the next snapshot changes the password; a smaller number is refused"),
+        ),
+    ] = 1
 
     @property
     def generations(self) -> dict[str, list[int]]:

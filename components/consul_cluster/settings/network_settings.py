@@ -2,7 +2,7 @@
 
 from collections.abc import Iterable
 from ipaddress import IPv4Address, IPv6Address, ip_address, ip_network
-from typing import Annotated, Literal
+from typing import Annotated
 
 from pydantic import AfterValidator
 
@@ -47,15 +47,6 @@ AddressRanges = tuple[Annotated[Word, AfterValidator(_as_range)], ...]
 class NetworkSettings(Topic):
     """The settings of the network around the pods."""
 
-    cluster_dns: Annotated[
-        Literal["none", "coredns", "coredns-custom", "manual"],
-        Setting(
-            purpose="Who makes Kubernetes' DNS forward Consul's names, so that every pod resolves them: the stack "
-            "(coredns; coredns-custom on AKS and k3s), you (manual), or nobody (none)",
-            allowed="none, coredns, coredns-custom or manual",
-            change=Change("in place, restarts no pod; the stack removes what it has added"),
-        ),
-    ] = "none"
     dns_addresses: Annotated[
         Addresses,
         Setting(

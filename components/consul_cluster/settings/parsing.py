@@ -46,7 +46,7 @@ class ParsedSettings(SettingsModel):
             """Create settings from arguments, named like the fields. Raises SettingsError."""
             keys = {entry.name: entry.key for entry in self.entries()}
             given = {keys.get(name, name): value for name, value in values.items()}
-            problems = [unknown_key(key, "", keys.values()) for key in given if key not in keys.values()]
+            problems = [self._unknown_key(key, "") for key in given if key not in keys.values()]
             problems += [Problem(key, NOT_SHOWN, "", _OUTPUT) for key, value in given.items() if holds_output(value)]
             wrong = {problem.key for problem in problems}
             try:
@@ -73,6 +73,11 @@ class ParsedSettings(SettingsModel):
             for setting in field.metadata
             if isinstance(setting, Setting)
         ]
+
+    @classmethod
+    def _unknown_key(cls, key: str, value: str) -> Problem:
+        """Return the problem with a key that is no setting."""
+        return unknown_key(key, value, [entry.key for entry in cls.entries()])
 
     @property
     def secrets(self) -> dict[str, Any]:
@@ -149,7 +154,7 @@ class ParsedSettings(SettingsModel):
         entries = {entry.key: entry for entry in cls.entries()}
         values = {key: _decoded(config[key], entry) for key, entry in entries.items() if key in config}
         given = {key: value for key, value in values.items() if value is not _BLANK}
-        problems = [unknown_key(key, text, entries) for key, text in config.items() if key not in entries]
+        problems = [cls._unknown_key(key, text) for key, text in config.items() if key not in entries]
         if secret_keys is not None:
             reason = "it is stored in plain text; use pulumi config set --secret"
             problems += [

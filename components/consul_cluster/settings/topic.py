@@ -21,7 +21,7 @@ class Conflict(NamedTuple):
 class Topic(SettingsModel):
     """The base of each topic, with the environment, on which many rules depend.
 
-    A topic with rules overrides `_conflicts` or `_unfit_for_new_cluster`. `Settings` calls those of all topics.
+    A topic with rules overrides `_conflicts` or `_unfit_for_new_cluster`. `CoreSettings` calls those of all classes.
     """
 
     environment: Annotated[

@@ -8,7 +8,6 @@ from itertools import islice
 from typing import Any, cast
 
 from consul_cluster.identity import PROJECT
-from consul_cluster.settings.helm_values import CHART_SECTIONS, counterpart
 from consul_cluster.settings.problems import NOT_SHOWN, Problem
 
 # The configuration of Pulumi and its providers, which has keys such as kubernetes:namespace and azure:environment.
@@ -32,15 +31,15 @@ def belongs_to_project(key: str, own: str, settings: Collection[str]) -> bool:
 
 def unknown_key(key: str, value: str, settings: Collection[str]) -> Problem:
     """Return the problem with a key that is none of the `settings`. Its value may be a secret."""
-    paths = [*islice(_paths(key, value), _MOST_PATHS), key]
-    if any(path.partition(".")[0] in CHART_SECTIONS for path in paths):
-        replaced = sorted({counterpart(path).setting.partition(".")[0] for path in paths} - {""})
-        settings_for_it = ", ".join(f"{PROJECT}:{setting}" for setting in replaced) or "no setting for it"
-        reason = f"it is a value of the Helm chart; there is {settings_for_it} (docs/how-to/convert.md)"
-        return Problem(key, NOT_SHOWN, "", reason)
+    paths = value_paths(key, value)
     likely = _likely([key.rpartition(":")[2], *(path.partition(".")[2] for path in paths)], settings)
     reason = "there is no such setting; docs/reference/settings.md lists all"
     return Problem(key, NOT_SHOWN, "", f"{reason}. Did you mean {PROJECT}:{likely}?" if likely else reason)
+
+
+def value_paths(key: str, value: str) -> list[str]:
+    """Return the paths of the first values in a map, such as `server.replicas`, and then the key."""
+    return [*islice(_paths(key, value), _MOST_PATHS), key]
 
 
 def _likely(names: Collection[str], settings: Collection[str]) -> str | None:

@@ -9,7 +9,7 @@ import pulumi_tls as tls
 
 from consul_cluster.engine.mocks import computed
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.given_ca import LOOPBACK, GivenCa
 from consul_cluster.trust.keys import CURVE, CaKey
@@ -77,7 +77,7 @@ class Authority:
     def __init__(
         self,
         name: str,
-        settings: Settings,
+        settings: CoreSettings,
         keys: Mapping[int, CaKey],
         given: Mapping[int, GivenCa],
         trials: Mapping[int, pulumi.Output[bool]],

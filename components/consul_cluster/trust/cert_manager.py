@@ -17,7 +17,7 @@ from pulumi_kubernetes.apiextensions import CustomResource
 from consul_cluster.cluster import Cluster
 from consul_cluster.engine.mocks import computed, is_mocked
 from consul_cluster.kubernetes.annotations import WAIT_UNTIL_READY
-from consul_cluster.settings import PROJECT, Settings
+from consul_cluster.settings import PROJECT, CoreSettings
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import LOOPBACK, USAGES, GivenCa, verify
@@ -173,7 +173,7 @@ def create_certificates(
 
 
 def certificate_spec(
-    settings: Settings, secret: pulumi.Input[str], dns_names: Sequence[str], issuer: str
+    settings: CoreSettings, secret: pulumi.Input[str], dns_names: Sequence[str], issuer: str
 ) -> dict[str, Any]:
     """Return the spec of a Certificate like those of consul_cluster.trust.authority."""
     unit = organizational_unit(settings)

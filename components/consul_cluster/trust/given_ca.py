@@ -20,7 +20,7 @@ from cryptography.hazmat.primitives.serialization import (
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 from cryptography.x509.verification import Criticality, ExtensionPolicy, Policy, PolicyBuilder, Store, VerificationError
 
-from consul_cluster.settings import PROJECT, Problem, Settings
+from consul_cluster.settings import PROJECT, CoreSettings, Problem
 from consul_cluster.settings.problems import HIDDEN
 
 LOOPBACK = "127.0.0.1"
@@ -132,7 +132,7 @@ def expiring_cas(given: Mapping[int, GivenCa], by: datetime) -> Iterator[str]:
             )
 
 
-def unusable_cas(settings: Settings, names: Sequence[str], now: datetime) -> Iterator[Problem]:
+def unusable_cas(settings: CoreSettings, names: Sequence[str], now: datetime) -> Iterator[Problem]:
     """Yield a problem for each given CA, of a generation in `ca_keys`, that cannot be used.
 
     Its certificates must be valid `now`, and each must be signed by the next. With a private key, it must also be able
@@ -148,7 +148,7 @@ def unusable_cas(settings: Settings, names: Sequence[str], now: datetime) -> Ite
             yield Problem(f'{error.key}["{generation}"]', error.value, allowed[error.key], error.reason)
 
 
-def _check(generation: str, settings: Settings, names: Sequence[str], now: datetime) -> None:
+def _check(generation: str, settings: CoreSettings, names: Sequence[str], now: datetime) -> None:
     """Raise _UnusableError if the given CA of a generation cannot be used."""
     certificates = _loaded(settings.ca_certificates[generation])
     shown = _subject(certificates[0])

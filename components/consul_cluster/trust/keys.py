@@ -19,7 +19,7 @@ from consul_cluster.changes.record import ACL_SEED, CA_KEY, GOSSIP_KEY
 from consul_cluster.changes.update import Update
 from consul_cluster.engine.mocks import computed
 from consul_cluster.kubernetes.protection import protected
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import CA_KEYS, GOSSIP_KEYS, TOKEN_SETTINGS, generation_name
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, as_pkcs8
@@ -87,7 +87,7 @@ class Keys:
 
 def create_keys(
     name: str,
-    settings: Settings,
+    settings: CoreSettings,
     given: Mapping[int, GivenCa],
     update: Update,
     opts: pulumi.ResourceOptions,

@@ -3,7 +3,7 @@
 import re
 from typing import TYPE_CHECKING
 
-from consul_cluster.settings import Settings
+from consul_cluster.settings import CoreSettings
 
 if TYPE_CHECKING:
     from pulumi_tls import CertRequestSubjectArgsDict
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 _COMMON_NAME_MAX_CHARACTERS = 64
 
 
-def organizational_unit(settings: Settings, signer: int | None = None) -> str:
+def organizational_unit(settings: CoreSettings, signer: int | None = None) -> str:
     """Return the organizational unit in the subject of a certificate, such as `trusts CA 2 1 key 3`.
 
     It lists the CAs that the agent trusts, beginning with the CA that signs the certificate: the generation `signer`,
@@ -40,7 +40,7 @@ def common_name(dns_name: str) -> str | None:
     return dns_name if len(dns_name) <= _COMMON_NAME_MAX_CHARACTERS else None
 
 
-def subject(dns_name: str, settings: Settings, signer: int | None = None) -> "CertRequestSubjectArgsDict":
+def subject(dns_name: str, settings: CoreSettings, signer: int | None = None) -> "CertRequestSubjectArgsDict":
     """Return the subject of a certificate whose first DNS name is `dns_name`.
 
     If `ca_keys` and `certificate_keys` are both `(1,)`, there is no unit, as in versions without these settings.

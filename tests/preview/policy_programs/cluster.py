@@ -7,8 +7,8 @@ import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import ContainerArgsDict
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.component import ConsulCluster
-from consul_cluster.settings import Settings
 
 NAMESPACE = "consul"
 SERVERS = {

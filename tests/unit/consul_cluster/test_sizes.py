@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.naming import name_problem
-from consul_cluster.settings import ResourceAmounts, Resources, Settings
+from consul_cluster.settings import ResourceAmounts, Resources
 from tests.support.graph import SNAPSHOTS, declare, production
 
 LONGEST_NAME = "n" * 38

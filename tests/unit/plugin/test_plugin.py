@@ -10,7 +10,8 @@ import pulumi
 import pytest
 import yaml
 
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import SettingsError
 from plugin.arguments import settings_from
 from plugin.provider import ConsulProvider
 from plugin.schema import TYPE, package_schema

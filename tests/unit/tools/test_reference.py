@@ -8,8 +8,9 @@ from typing import Any
 import pytest
 import yaml
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.outputs import OutputSpec, output_specs
-from consul_cluster.settings import Entry, Settings
+from consul_cluster.settings import Entry
 from consul_cluster.settings.setting import IN_PLACE, Setting
 from tools import reference
 from tools.reference import broken_promises, config_block, contract, main, outputs_table, replace_generated

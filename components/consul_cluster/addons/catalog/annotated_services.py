@@ -4,9 +4,9 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.addons.catalog.annotation_rules import MESH, PORT
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError
 from consul_cluster.contribution import WARNING_SECONDS, Inquiry, Question
-from consul_cluster.settings import Settings
 
 _ANNOTATIONS = {PORT, MESH}
 _WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"

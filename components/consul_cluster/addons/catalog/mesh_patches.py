@@ -12,8 +12,8 @@ from consul_cluster.addons.catalog.json_patches import extend, fitted, manifest,
 from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL
 from consul_cluster.addons.mesh.redirect import SIDECAR_GROUP, with_redirect
+from consul_cluster.addons.mesh.settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
-from consul_cluster.settings.mesh_settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
 
 MESH_UPDATES = ("createLabels", "labelPorts")
 """The variables with patches for each pod in the mesh, also for one that has its sidecars already."""

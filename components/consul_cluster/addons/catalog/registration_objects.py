@@ -23,11 +23,12 @@ from consul_cluster.addons.catalog.names import REGISTRATION
 from consul_cluster.addons.catalog.option_rules import option_errors, option_warnings
 from consul_cluster.addons.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
+from consul_cluster.all_settings import Settings
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.kubernetes.platform import Api
 from consul_cluster.network.services import Services
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.settings import SettingsError
 from consul_cluster.trust.authority import Authority
 
 _ADMISSION_API = "admissionregistration.k8s.io/v1"

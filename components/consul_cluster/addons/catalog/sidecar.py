@@ -15,13 +15,13 @@ from consul_cluster.addons.catalog import SCRIPTS
 from consul_cluster.addons.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
 from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR, container_name
+from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell, without_comments
 from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources
-from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
 
 DRAIN_SECONDS = 5
 """How long an application goes on after its pod is deleted: for the sidecar, and for callers who have just found it."""

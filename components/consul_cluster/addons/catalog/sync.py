@@ -8,14 +8,14 @@ from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.catalog import SCRIPTS
 from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP
 from consul_cluster.addons.catalog.names import SYNC, SYNC_GUARD
+from consul_cluster.addons.catalog.settings import host_and_port
 from consul_cluster.addons.catalog.sidecar import jq_program
 from consul_cluster.addons.catalog.sync_pods import SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.all_settings import Settings
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
-from consul_cluster.settings.catalog_settings import host_and_port
 
 # For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
 _AUDIT_SECONDS = 25

@@ -5,15 +5,7 @@ import re
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
-from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries, routed_calls
-from consul_cluster.addons.gateways.http_routes import with_route_defaults
-from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
-from consul_cluster.addons.peering.prepared_queries import failover_targets
-from consul_cluster.identity import AGENT, MARK
-from consul_cluster.naming import Naming
-from consul_cluster.settings import Problem, Settings
-from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
-from consul_cluster.settings.mesh_rule_settings import (
+from consul_cluster.addons.config_entries.names import (
     ANY_SERVICE,
     EXPORTS,
     INTENTIONS,
@@ -25,6 +17,15 @@ from consul_cluster.settings.mesh_rule_settings import (
     list_in,
     value_in,
 )
+from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries, routed_calls
+from consul_cluster.addons.gateways.http_routes import with_route_defaults
+from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
+from consul_cluster.addons.peering.prepared_queries import failover_targets
+from consul_cluster.all_settings import Settings
+from consul_cluster.identity import AGENT, MARK
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Problem
+from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 

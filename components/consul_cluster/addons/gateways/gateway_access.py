@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from itertools import chain
 
+from consul_cluster.addons.catalog.settings import host_and_port
 from consul_cluster.addons.gateways.names import (
     MESH_GATEWAY,
     TERMINATING_GATEWAY,
@@ -12,6 +13,7 @@ from consul_cluster.addons.gateways.names import (
 )
 from consul_cluster.addons.mesh.names import MESH_PORT, STATUS_PORT
 from consul_cluster.addons.monitoring.prometheus_objects import scrapers
+from consul_cluster.all_settings import Settings
 from consul_cluster.consul.acl_tokens import READ, READ_CATALOG, Token
 from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
 from consul_cluster.identity import CLIENT, SERVER
@@ -27,8 +29,6 @@ from consul_cluster.kubernetes.connections import (
     workload_pods,
 )
 from consul_cluster.naming import Naming
-from consul_cluster.settings import Settings
-from consul_cluster.settings.catalog_settings import host_and_port
 from consul_cluster.settings.kubernetes_syntax import is_ip
 
 

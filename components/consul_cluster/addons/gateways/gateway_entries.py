@@ -3,16 +3,17 @@
 from collections.abc import Iterator
 from typing import Any, NamedTuple
 
+from consul_cluster.addons.catalog.settings import host_and_port
+from consul_cluster.addons.config_entries.names import CERTIFICATE, KINDS, key_in, list_in, value_in
 from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY, gateway_service
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
+from consul_cluster.addons.gateways.settings import GatewayListener, GatewayRoute, LinkedService
 from consul_cluster.addons.mesh.names import STATUS_PORT
+from consul_cluster.all_settings import Settings
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.consul_versions import dotted
 from consul_cluster.image_references import tag_version
-from consul_cluster.settings import Problem, Settings
-from consul_cluster.settings.catalog_settings import host_and_port
-from consul_cluster.settings.gateway_settings import GatewayListener, GatewayRoute, LinkedService
-from consul_cluster.settings.mesh_rule_settings import CERTIFICATE, KINDS, key_in, list_in, value_in
+from consul_cluster.settings import Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
 

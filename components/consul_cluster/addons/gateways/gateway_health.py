@@ -9,7 +9,7 @@ from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY
 from consul_cluster.addons.mesh.envoy import envoy_bootstrap
 from consul_cluster.addons.mesh.names import MESH_PORT
 from consul_cluster.addons.mesh.tracing import gateway_sampling
-from consul_cluster.settings import Settings
+from consul_cluster.all_settings import Settings
 
 STARTED_PATH = "/started"
 """The path at which Envoy answers with 200 if it has all ports and certificates of the settings."""

@@ -13,6 +13,7 @@ from consul_cluster.addons.gateways.gateway_entries import secret_dir
 from consul_cluster.addons.gateways.gateway_health import STARTED_PATH, gateway_bootstrap
 from consul_cluster.addons.gateways.gateway_services import create_gateway_services
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gateway_service, gateway_token
+from consul_cluster.addons.gateways.settings import GatewayPods
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
 from consul_cluster.addons.mesh.mesh_objects import scrape_annotations
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
@@ -27,7 +28,6 @@ from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.settings.gateway_settings import GatewayPods
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60

@@ -3,11 +3,11 @@
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
+from consul_cluster.addons.config_entries.names import key_in, list_in, value_in
 from consul_cluster.addons.gateways.names import gateway_service
 from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, as_timeout, seconds_of
-from consul_cluster.settings import Settings
-from consul_cluster.settings.gateway_settings import ApiGateway
-from consul_cluster.settings.mesh_rule_settings import key_in, list_in, value_in
+from consul_cluster.addons.gateways.settings import ApiGateway
+from consul_cluster.all_settings import Settings
 
 # Consul never sets Envoy's use_remote_address. So the remote address is the last one in X-Forwarded-For, if a request
 # has this header, and only the direct one is that of the connection.

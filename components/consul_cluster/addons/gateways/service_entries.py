@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from consul_cluster.settings.mesh_rule_settings import ONLY_NAMES, PROXY_DEFAULTS, RESOLVER, list_in, value_in
+from consul_cluster.addons.config_entries.names import ONLY_NAMES, PROXY_DEFAULTS, RESOLVER, list_in, value_in
 
 DEFAULT_SECONDS = 15
 """Envoy's time-out of a request."""

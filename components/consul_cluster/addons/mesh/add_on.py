@@ -10,6 +10,7 @@ from pulumi_kubernetes.batch.v1 import Job
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog.registration_objects import MeshPods, create_registration
 from consul_cluster.addons.mesh import SCRIPTS
+from consul_cluster.addons.mesh.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
 from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service, scrape_annotations
@@ -26,6 +27,7 @@ from consul_cluster.addons.mesh.names import (
 from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
 from consul_cluster.addons.monitoring.alert_rule import alert_rule
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
@@ -44,8 +46,7 @@ from consul_cluster.kubernetes.connections import (
 )
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
-from consul_cluster.settings import PROJECT, Settings
-from consul_cluster.settings.bootstrap_keys import IGNORED_KEYS
+from consul_cluster.settings import PROJECT
 
 # The key of the record with `meshNamespaces`.
 _NAMESPACES = "meshNamespaces"

@@ -11,8 +11,10 @@ from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.catalog.annotation_rules import MESH
+from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.addons.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
 from consul_cluster.addons.mesh import SCRIPTS
+from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.mesh.names import (
     CLOSED,
     ENVOY,
@@ -24,15 +26,7 @@ from consul_cluster.addons.mesh.names import (
     STATUS_PORT,
 )
 from consul_cluster.addons.mesh.redirect import with_redirect
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
-from consul_cluster.identity import AGENT
-from consul_cluster.kubernetes.pod import field_variables, requirements, variables
-from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.naming import Naming
-from consul_cluster.settings import Resources, quantity
-from consul_cluster.settings.access_settings import DEFAULT_REGISTRATION_RESOURCES
-from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
-from consul_cluster.settings.mesh_settings import (
+from consul_cluster.addons.mesh.settings import (
     DEFAULT_ENVOY_IMAGE,
     DEFAULT_ENVOY_RESOURCES,
     DEFAULT_RECONNECT_SECONDS,
@@ -40,6 +34,12 @@ from consul_cluster.settings.mesh_settings import (
     REQUESTS_KEY,
     REQUESTS_PER_MIB,
 )
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.identity import AGENT
+from consul_cluster.kubernetes.pod import field_variables, requirements, variables
+from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.naming import Naming
+from consul_cluster.settings import Resources, quantity
 
 STATUS_PORT_NAME = "envoy-status"
 

@@ -3,8 +3,9 @@
 from collections.abc import Iterator
 from typing import Any
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.image_references import tag_version
-from consul_cluster.settings import PROJECT, Settings
+from consul_cluster.settings import PROJECT
 
 # The first version that knows the key. An unknown key stops an agent.
 _XDS_BALANCING_SWITCH = (1, 21, 1)

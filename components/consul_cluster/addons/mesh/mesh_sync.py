@@ -14,6 +14,7 @@ from consul_cluster.addons.catalog.sync_pods import (
     SyncProgram,
     create_sync_pods,
 )
+from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
@@ -24,7 +25,6 @@ from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.network.services import Services
-from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS
 
 _WATCH_SECONDS = 10
 

@@ -8,14 +8,14 @@ from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.config_entries.names import value_in
+from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.mesh.envoy import envoy_bootstrap, with_tracing
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import TRACING
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import pod_spec
-from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
-from consul_cluster.settings.mesh_rule_settings import value_in
 
 _HTTP = "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager"
 

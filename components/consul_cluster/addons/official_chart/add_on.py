@@ -6,6 +6,7 @@ from dataclasses import replace
 from pulumi_kubernetes.core.v1 import Secret
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, Token
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, GRPC_TLS_PORT, HTTPS_PORT
@@ -16,7 +17,7 @@ from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
-from consul_cluster.settings import Problem, Settings
+from consul_cluster.settings import Problem
 
 CHART = "chart"
 """The name of the chart's token."""

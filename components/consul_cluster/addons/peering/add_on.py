@@ -9,6 +9,7 @@ from consul_cluster.addons.peering import SCRIPTS
 from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.peering.peer_watch import create_peer_watch
 from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries_file
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
@@ -26,7 +27,6 @@ from consul_cluster.kubernetes.connections import (
 )
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
-from consul_cluster.settings import Settings
 
 
 class Peering(AddOn):

@@ -6,8 +6,8 @@ https://developer.hashicorp.com/consul/api-docs/query
 import json
 from typing import Any
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.identity import MARK_TEXT
-from consul_cluster.settings import Settings
 
 QUERIES_FILE = "queries"
 """The key of the ACL Job's ConfigMap with the queries."""

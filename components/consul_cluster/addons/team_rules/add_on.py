@@ -4,6 +4,7 @@ from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog.sync_pods import create_sync_pods
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC, team_services
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import HTTPS_PORT
@@ -12,7 +13,6 @@ from consul_cluster.identity import SERVER
 from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, agent_pods, tcp, workload_pods
 from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
-from consul_cluster.settings import Settings
 
 
 class TeamRules(AddOn):

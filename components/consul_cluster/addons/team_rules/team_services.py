@@ -3,9 +3,9 @@
 from collections.abc import Collection, Iterable
 
 from consul_cluster.addons.catalog.name_owners import name_owners
+from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
+from consul_cluster.all_settings import Settings
 from consul_cluster.identity import PROJECT
-from consul_cluster.settings import Settings
-from consul_cluster.settings.mesh_rule_settings import INTENTIONS, SERVICE_KINDS
 
 RULES_SYNC = "rules-sync"
 """The role of the pods that write the teams' config entries."""

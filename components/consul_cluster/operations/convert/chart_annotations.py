@@ -12,13 +12,13 @@ from consul_cluster.addons.catalog.annotation_rules import (
     UPSTREAMS,
 )
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.all_settings import Settings
 from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
 from consul_cluster.operations.convert.chart_values import in_form_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.stack_config import problems_with
 from consul_cluster.operations.convert.trees import Tree, leaves, map_at, merged, text_at
-from consul_cluster.settings import Settings
 from consul_cluster.settings.kubernetes_syntax import LABEL
 from consul_cluster.settings.quantities import quantity
 

@@ -8,6 +8,7 @@ from typing import Any
 
 import yaml
 
+from consul_cluster.addons.helm_values import CHART_SECTIONS, HELM_VALUES, counterpart
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.trees import (
@@ -23,7 +24,6 @@ from consul_cluster.operations.convert.trees import (
     text_at,
 )
 from consul_cluster.operations.convert.yaml_text import comments, key_lines, load
-from consul_cluster.settings.helm_values import CHART_SECTIONS, HELM_VALUES, counterpart
 
 _UNSET: tuple[object, ...] = (None, "", "-", [], {})
 

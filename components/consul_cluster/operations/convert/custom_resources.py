@@ -5,11 +5,11 @@ from typing import Any, NamedTuple
 
 from pydantic.alias_generators import to_snake
 
+from consul_cluster.addons.config_entries.names import INTENTIONS, KINDS
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Keys, Tree, list_at, map_at, text_at
-from consul_cluster.settings.mesh_rule_settings import INTENTIONS, KINDS
 
 _PEERS = (
     "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"

@@ -3,13 +3,13 @@
 import json
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, SERVICE_KINDS
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
 from consul_cluster.operations.convert.chart_pods import MeshPod
 from consul_cluster.operations.convert.custom_resources import Rule
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, leaves, list_at, merged, text_at
 from consul_cluster.operations.convert.yaml_text import dump
-from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, INTENTIONS, SERVICE_KINDS
 
 # Resolvers, splitters and routers can define a service that has no pods.
 _ROUTING = SERVICE_KINDS[1:]

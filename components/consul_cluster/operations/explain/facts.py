@@ -8,6 +8,7 @@ from typing import Any
 from urllib.parse import quote
 
 from consul_cluster.addons.catalog.names import RUN_DIR, container_name
+from consul_cluster.addons.config_entries.names import INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 from consul_cluster.addons.gateways.gateway_warnings import wrong_host
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
 from consul_cluster.addons.mesh.names import ENVOY, OPEN_PORT_NAMES
@@ -15,7 +16,6 @@ from consul_cluster.addons.team_rules.team_services import TEAM_MARK, sole_owner
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, run
-from consul_cluster.settings.mesh_rule_settings import INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 
 Json = Mapping[str, Any]
 

@@ -5,6 +5,7 @@ from urllib.parse import quote
 
 from consul_cluster.addons.catalog.annotation_rules import MESH
 from consul_cluster.addons.catalog.names import container_name
+from consul_cluster.addons.config_entries.names import value_in
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name, gateway_service
 from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.addons.mesh.names import ENVOY
@@ -23,7 +24,6 @@ from consul_cluster.operations.gateway_routes import refusal, routes_of, service
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.mesh_rule_settings import value_in
 
 
 def gateway_steps(server: Server, cluster: RecordedCluster, gateway: str, only: str | None) -> Iterator[Finding]:

@@ -5,12 +5,12 @@ from dataclasses import replace
 from typing import Any
 
 from consul_cluster.addons.catalog.names import container_name
+from consul_cluster.addons.config_entries.names import ANY_SERVICE, EXPORTS, INTENTIONS
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_service
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_PORT
 from consul_cluster.identity import selector
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.settings.mesh_rule_settings import ANY_SERVICE, EXPORTS, INTENTIONS
 
 # Print the arguments, each HOST:PORT, that accept no connection.
 _UNREACHED = """for target; do

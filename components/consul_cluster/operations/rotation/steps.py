@@ -10,11 +10,11 @@ from typing import Any
 import typer
 from pydantic import TypeAdapter, ValidationError
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.refusals import refusals
 from consul_cluster.identity import PROJECT
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.operations.terminal import OperationError, TerminalError, run, run_in_terminal
-from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import GOSSIP_KEYS
 from consul_cluster.settings.value_types import Generations
 

@@ -7,10 +7,10 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.live_refusals import released
 from consul_cluster.changes.record import record
 from consul_cluster.changes.refusals import REFUSALS, Running, refusals
-from consul_cluster.settings import Settings
 from consul_cluster.settings.generations import TOKEN_SETTINGS
 from tests.support.graph import development, production
 

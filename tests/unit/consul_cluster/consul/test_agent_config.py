@@ -5,8 +5,8 @@ import json
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.consul import agent_config
-from consul_cluster.settings import Settings
 from tests.support.graph import development, production
 
 JOIN = "consul.consul.svc"

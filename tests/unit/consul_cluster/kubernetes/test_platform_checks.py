@@ -3,6 +3,7 @@
 import pytest
 
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
+from consul_cluster.all_settings import Settings
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.checks import check_live_cluster
@@ -11,7 +12,7 @@ from consul_cluster.kubernetes.platform import Classes, Node, Platform, classes_
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, unanswered
 from consul_cluster.kubernetes.storage_choice import with_storage
 from consul_cluster.live_cluster import LiveCluster
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.settings import SettingsError
 from tests.support.graph import development, production
 from tests.support.settings import DEVELOPMENT, as_config
 

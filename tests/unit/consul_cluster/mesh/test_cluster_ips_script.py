@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from consul_cluster.addons.catalog.sidecar import jq_program
+from consul_cluster.addons.mesh import SCRIPTS
 from tests.support.image import image_command
 
 SPLITTER = {"Kind": "service-splitter", "Name": "api"}

@@ -7,6 +7,7 @@ from typing import NamedTuple
 import pytest
 
 from consul_cluster.addons.catalog.sidecar import jq_program
+from consul_cluster.addons.mesh import SCRIPTS
 from tests.support.image import image_command
 
 READY, UNREADY = {"ready": True, "serving": True}, {"ready": False, "serving": False}

@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.naming import Naming
 from consul_cluster.network.policies import policy_specs
-from consul_cluster.settings import Settings
 from tests.support.graph import SNAPSHOTS, development, production
 
 SHOP: dict[str, Any] = {"client_namespaces": ("shop",)}

@@ -2,7 +2,8 @@
 
 import pytest
 
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import SettingsError
 from tests.support.parsed_settings import assert_refused, parse
 
 PRODUCTION = {"environment": "production"}

@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.addons.mesh.bootstrap_keys import tracing_in
 from consul_cluster.settings import SettingsError
-from consul_cluster.settings.bootstrap_keys import tracing_in
 from consul_cluster.settings.problems import Refusal
 from tests.support.parsed_settings import parse
 from tests.support.settings import as_config

@@ -4,7 +4,8 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.settings import Problem, Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import Problem, SettingsError
 from tests.support.graph import development
 from tests.support.own_ca import own_ca
 from tests.support.parsed_settings import assert_refused

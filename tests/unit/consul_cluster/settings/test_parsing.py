@@ -7,7 +7,8 @@ import pytest
 from hypothesis import assume, example, given
 from hypothesis import strategies as st
 
-from consul_cluster.settings import Problem, Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import Problem, SettingsError
 from tests.support.parsed_settings import parse
 from tests.support.settings import as_config
 

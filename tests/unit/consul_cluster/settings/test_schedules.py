@@ -8,8 +8,8 @@ import pytest
 from hypothesis import assume, given, settings
 from hypothesis import strategies as st
 
+from consul_cluster.addons.snapshots.schedules import longest_pause, schedule
 from consul_cluster.settings.problems import Refusal
-from consul_cluster.settings.schedules import longest_pause, schedule
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import SettingsError
 from tests.support.parsed_settings import assert_refused, parse
 
 PRODUCTION = {"environment": "production"}

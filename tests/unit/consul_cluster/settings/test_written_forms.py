@@ -11,7 +11,8 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.settings import Settings, SettingsError
+from consul_cluster.all_settings import Settings
+from consul_cluster.settings import SettingsError
 from tests.support.own_ca import own_ca
 from tests.support.settings import PRODUCTION, as_config
 

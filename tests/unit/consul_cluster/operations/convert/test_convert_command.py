@@ -7,8 +7,8 @@ import pytest
 import yaml
 from typer.testing import CliRunner
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.operations.cli import app
-from consul_cluster.settings import Settings
 from tests.support.conversions import Converted, pod, resource
 from tests.support.stack import PROJECT_DIR
 

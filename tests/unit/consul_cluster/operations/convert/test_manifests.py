@@ -7,9 +7,9 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.operations.convert.stack_config import problems_with
 from consul_cluster.operations.convert.trees import leaves
-from consul_cluster.settings import Settings
 from tests.support.conversions import Converted, pod, resource, service
 
 ACLS = "global: {acls: {manageSystemACLs: true}}"

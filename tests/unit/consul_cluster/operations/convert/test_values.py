@@ -6,13 +6,13 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.addons.helm_values import HELM_VALUES
+from consul_cluster.all_settings import Settings
 from consul_cluster.operations.convert.chart_values import convert_values
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.stack_config import problems_with
 from consul_cluster.operations.convert.trees import leaves, merged, nested
 from consul_cluster.operations.convert.yaml_text import dump
-from consul_cluster.settings import Settings
-from consul_cluster.settings.helm_values import HELM_VALUES
 from tests.support.conversions import Converted
 
 INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"

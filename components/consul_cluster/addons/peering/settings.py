@@ -5,12 +5,15 @@ from typing import Annotated, Self
 
 from pydantic import Field, model_validator
 
+from consul_cluster.addons.config_entries.names import EXPORTS, RESOLVER, value_in
+from consul_cluster.addons.config_entries.settings import EntrySettings, ServiceOrAll
+from consul_cluster.addons.mesh.settings import MeshSettings
+from consul_cluster.addons.monitoring.settings import MonitoringSettings
 from consul_cluster.identity import AGENT
-from consul_cluster.settings.mesh_rule_settings import ServiceOrAll
 from consul_cluster.settings.network_settings import AddressRanges
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
-from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import Label, OptionalLabel, SettingsModel, distinct, only
 
@@ -46,7 +49,7 @@ PeersByName = dict[Label, Peer]
 Failover = dict[Annotated[Label, _NOT_FROM_PEERS], Annotated[tuple[Label, ...], distinct()]]
 
 
-class PeerSettings(Topic):
+class PeerSettings(MonitoringSettings, EntrySettings, MeshSettings):
     """The settings of cluster peering. None is a secret: the commands read them from the state."""
 
     peers: Annotated[
@@ -90,6 +93,15 @@ class PeerSettings(Topic):
         services = sorted({service for peer in self.peers.values() for service in peer.exports})
         return {each: sorted(name for name, peer in self.peers.items() if each in peer.exports) for each in services}
 
+    @property
+    def watches_peers(self) -> bool:
+        """Return whether a pod looks for silent peers: for the alert, or to withdraw their instances."""
+        return bool(self.peers) and (self.peer_silence_seconds > 0 or self.monitoring != "none")
+
+    def switches_off(self, stanza: str) -> bool:
+        """Return whether `server_config` disables a feature of Consul, such as `peering`."""
+        return str(value_in(value_in(self.server_config, stanza), "enabled")).lower() in ("false", "0")
+
     def _unknown_peer(self, name: str) -> str:
         """Return why a name that `peers` lacks cannot be used."""
         others = f", write one of {', '.join(self.peers)}" if self.peers else ""
@@ -102,3 +114,36 @@ class PeerSettings(Topic):
             for index, name in enumerate(names):
                 if name not in self.peers:
                     yield Conflict(["failover"], self._unknown_peer(name), f"{as_path(service)}[{index}]", name)
+        yield from self._peer_conflicts()
+        yield from self._peer_entry_conflicts()
+
+    def _peer_conflicts(self) -> Iterator[Conflict]:
+        if self.peers and not self.acl_enabled:
+            reason = "without ACLs, a peer could read and change everything here: set aclEnabled to true"
+            yield Conflict(["peers"], reason, value=NOT_SHOWN)
+        for stanza in ("connect", "peering") if self.peers else ():
+            if self.switches_off(stanza):
+                reason = f"serverConfig switches {stanza} off, which peers need: remove {stanza}.enabled there"
+                yield Conflict(["peers"], reason, value=NOT_SHOWN)
+        owners = {self.namespace: "this cluster"}
+        for name, peer in self.peers.items():
+            if peer.namespace and (owner := owners.setdefault(peer.namespace, name)) != name:
+                reason = f"it is the namespace of {owner}: write that of the peer, or addresses for another Kubernetes"
+                yield Conflict(["peers"], reason, f"{as_path(name)}.namespace", peer.namespace)
+        for service, callers in self.intentions.items():
+            for index, caller in enumerate(callers):
+                if (name := caller.rpartition("/")[0]) and name not in self.peers:
+                    reason = self._unknown_peer(name)
+                    if name in self.client_namespaces:
+                        reason = f"{name} is a namespace, and a caller has none: write {caller.rpartition('/')[2]}"
+                    yield Conflict(["intentions"], reason, f"{as_path(service)}[{index}]", caller)
+
+    def _peer_entry_conflicts(self) -> Iterator[Conflict]:
+        for index, entry in enumerate(self.config_entries):
+            if entry["Kind"] == EXPORTS and self.exports:
+                reason = "peers also has exports, and Consul has one entry for both: move its services to peers"
+                yield Conflict(["config_entries"], reason, f"[{index}]", NOT_SHOWN)
+            redirected = value_in(entry, "Failover") or value_in(entry, "Redirect")
+            if entry["Kind"] == RESOLVER and redirected and self.mesh_namespaces and self.failover.get(entry["Name"]):
+                reason = f"it has Failover or Redirect, and failover also has {entry['Name']}: remove one of the two"
+                yield Conflict(["config_entries"], reason, f"[{index}]", NOT_SHOWN)

@@ -6,6 +6,10 @@ https://github.com/bitnami/charts/blob/0206454ddb24da9b519e95800a8dde06c0b07ebd/
 
 from typing import NamedTuple
 
+from consul_cluster.settings import PROJECT, Problem
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.unknown_keys import value_paths
+
 CHART_SECTIONS = {
     *("global", "server", "externalServers", "client", "dns", "ui", "syncCatalog", "connectInject", "meshGateway"),
     *("ingressGateways", "terminatingGateways", "webhookCertManager", "prometheus", "telemetryCollector"),
@@ -207,3 +211,14 @@ def counterpart(path: str) -> Counterpart:
     while path and path not in HELM_VALUES:
         path = path.rpartition(".")[0]
     return HELM_VALUES.get(path, _UNKNOWN)
+
+
+def chart_value(key: str, value: str) -> Problem | None:
+    """Return the problem with an unknown key if it is a value of HashiCorp's chart."""
+    paths = value_paths(key, value)
+    if any(path.partition(".")[0] in CHART_SECTIONS for path in paths):
+        replaced = sorted({counterpart(path).setting.partition(".")[0] for path in paths} - {""})
+        settings_for_it = ", ".join(f"{PROJECT}:{setting}" for setting in replaced) or "no setting for it"
+        reason = f"it is a value of the Helm chart; there is {settings_for_it} (docs/how-to/convert.md)"
+        return Problem(key, NOT_SHOWN, "", reason)
+    return None

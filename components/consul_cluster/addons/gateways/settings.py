@@ -8,14 +8,14 @@ from typing import Annotated, Any, Literal, Self, cast
 
 from pydantic import AfterValidator, BeforeValidator, WrapValidator, model_validator
 
+from consul_cluster.addons.catalog.settings import ServiceName
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY
-from consul_cluster.settings.catalog_settings import ServiceName
+from consul_cluster.addons.peering.settings import PeerSettings
 from consul_cluster.settings.ingress_settings import OptionalHost, Port
 from consul_cluster.settings.kubernetes_syntax import OBJECT_NAME, OBJECT_NAME_MAX_CHARACTERS, is_host_name, is_ip
 from consul_cluster.settings.network_settings import AddressRanges, first_misfit
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
-from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import Host, Resources, SettingsModel, Word, distinct, matching, only
 
 GATEWAY_DRAIN_SECONDS = 20
@@ -169,7 +169,7 @@ PodsByGateway = dict[Word, GatewayPods]
 PublicAddress = Annotated[Host, AfterValidator(_public_address)]
 
 
-class GatewaySettings(Topic):
+class GatewaySettings(PeerSettings):
     """The settings of the gateways. None is a secret: the commands read them from the state."""
 
     api_gateways: Annotated[
@@ -214,6 +214,22 @@ class GatewaySettings(Topic):
             secret=False,
         ),
     ] = {}
+
+    @property
+    def has_mesh_gateway(self) -> bool:
+        """Return whether the meshes of peers can call services here."""
+        return bool(self.mesh_namespaces and self.exports)
+
+    @property
+    def gateways(self) -> list[str]:
+        """Return the names of all gateways."""
+        single = {MESH_GATEWAY: self.has_mesh_gateway, TERMINATING_GATEWAY: self.terminating_gateway}
+        return [*(name for name, wanted in single.items() if wanted), *self.api_gateways]
+
+    @property
+    def envoy_namespaces(self) -> list[str]:
+        """Return the namespaces in which Envoys run."""
+        return [*self.mesh_namespaces, *([self.namespace] if self.gateways else [])]
 
     def listeners(self) -> Iterator[tuple[str, str, GatewayListener]]:
         """Yield each listener of the API gateways, after the name of its gateway and its place in the setting."""

@@ -1,11 +1,19 @@
 """The settings of the service mesh: where pods may join it, and their Envoy. Pure."""
 
+from collections.abc import Iterator
+from itertools import islice
 from typing import Annotated, Literal
 
 from pydantic import Field
 
+from consul_cluster.addons.catalog.settings import CatalogSettings
+from consul_cluster.addons.mesh.envoy_versions import is_too_old, oldest_envoy
+from consul_cluster.addons.official_chart.settings import ChartSettings
+from consul_cluster.consul_versions import dotted
+from consul_cluster.image_references import tag_version
+from consul_cluster.settings import Problem
 from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rolling
-from consul_cluster.settings.topic import Topic
+from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
 
 DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.3"
@@ -25,10 +33,13 @@ REQUESTS_KEY = "circuit_breakers.local_app.default.max_requests"
 
 DEFAULT_RECONNECT_SECONDS = 1
 
+# The first version of Consul that requires a token for the mesh's private keys.
+_GUARDS_KEYS = (2, 1)
+
 _NEW_PODS = Change("in place, for pods that are created afterwards")
 
 
-class MeshSettings(Topic):
+class MeshSettings(ChartSettings, CatalogSettings):
     """The settings of the service mesh."""
 
     mesh_namespaces: Annotated[
@@ -36,7 +47,8 @@ class MeshSettings(Topic):
         distinct(),
         Setting(
             purpose="The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each "
-            "is created if it is missing, and gets a NetworkPolicy that closes such pods except for their Envoy",
+            "is created if it is missing and `createNamespace` is true, and gets a NetworkPolicy that closes such pods "
+            "except for their Envoy",
             allowed="a list of namespaces that are in clientNamespaces; no entry twice; needs aclEnabled, "
             "and registerPods or serviceLogins",
             change=rolling(
@@ -85,3 +97,35 @@ class MeshSettings(Topic):
             change=_NEW_PODS,
         ),
     ] = DEFAULT_RECONNECT_SECONDS
+
+    @property
+    def closes_connect_api(self) -> bool:
+        """Return whether agents close the API for Connect-native programs."""
+        return self.would_expose_keys if self.connect_native_api == "auto" else self.connect_native_api == "closed"
+
+    @property
+    def would_expose_keys(self) -> bool:
+        """Return whether that API would give the keys of a mesh to anybody. An unknown version counts as old."""
+        return bool(self.mesh_namespaces or self.chart_namespace) and tag_version(self.image) < _GUARDS_KEYS
+
+    def doubtful(self) -> Iterator[Problem]:
+        """Yield the values that may not be what somebody meant, also an Envoy that is too old."""
+        yield from super().doubtful()
+        if self.mesh_namespaces and is_too_old(self.envoy_image, self.image):
+            reason = f"with this image of Consul, the mesh needs Envoy {dotted(oldest_envoy(self.image))} or later"
+            yield self.problem("envoy_image", self.envoy_image)._replace(allowed="", reason=reason)
+
+    def _conflicts(self) -> Iterator[Conflict]:
+        yield from islice(self._unusable_namespaces(), 1)
+
+    def _unusable_namespaces(self) -> Iterator[Conflict]:
+        for index, namespace in enumerate(self.mesh_namespaces):
+            if not self.acl_enabled:
+                yield Conflict(
+                    ["mesh_namespaces"], "without ACLs, any pod could be any service: set aclEnabled to true"
+                )
+            if namespace not in self.client_namespaces:
+                yield Conflict(["mesh_namespaces"], f"add {namespace} to clientNamespaces", f"[{index}]", namespace)
+            if not self.register_pods and not any(login.startswith(f"{namespace}/") for login in self.service_logins):
+                reason = "its pods cannot log in: set registerPods to true, or add them to serviceLogins"
+                yield Conflict(["mesh_namespaces"], reason, f"[{index}]", namespace)

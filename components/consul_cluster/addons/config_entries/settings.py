@@ -7,63 +7,31 @@ from typing import Annotated, Any, cast
 
 from pydantic import AfterValidator
 
-from consul_cluster.settings.bootstrap_keys import Tracing, tracing_in
+from consul_cluster.addons.config_entries.names import (
+    INTENTIONS,
+    KINDS,
+    ONLY_NAMES,
+    PROXY_DEFAULTS,
+    key_in,
+    key_letters,
+    value_in,
+)
+from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
+from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
-from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.validation_errors import as_path
 from consul_cluster.settings.value_types import Word, distinct, first_repeated, matching
-
-INTENTIONS = "service-intentions"
-PROXY_DEFAULTS = "proxy-defaults"
-RESOLVER = "service-resolver"
-EXPORTS = "exported-services"
-CERTIFICATE = "file-system-certificate"
-ANY_SERVICE = "*"
-
-SERVICE_KINDS = ("service-defaults", RESOLVER, "service-splitter", "service-router")
-"""The kinds of config entries that describe the service of their name."""
-
-KINDS = (
-    *("mesh", PROXY_DEFAULTS, "jwt-provider", *SERVICE_KINDS, INTENTIONS),
-    *("ingress-gateway", "terminating-gateway", CERTIFICATE, "api-gateway", "http-route", "tcp-route", EXPORTS),
-)
-"""The kinds of config entries that a stack may have. An entry can depend on the kinds before its own."""
-
-ONLY_NAMES = {"mesh": "mesh", PROXY_DEFAULTS: "global", EXPORTS: "default"}
-"""The name of each kind that has only one entry."""
 
 _SERVICE = rf"{LABEL}|\*"
 _SERVICE_ALLOWED = f'the name of a service ({LABEL_ALLOWED}), or "*" for all'
 
 
-def key_in(stanza: Mapping[str, Any], key: str) -> str:
-    """Return a key such as AccessLogs as a stanza spells it, perhaps access_logs. Consul accepts both."""
-    return next((each for each in stanza if _letters(each) == _letters(key)), key)
-
-
-def value_in(stanza: object, key: str) -> Any:
-    """Return the value of a key in any spelling; None if there is none, or if the stanza is no map."""
-    if not isinstance(stanza, dict):
-        return None
-    values = cast("dict[str, Any]", stanza)
-    return values.get(key_in(values, key))
-
-
-def list_in(stanza: object, key: str) -> list[Any]:
-    """Return the list at a key in any spelling; an empty one if the key has no list."""
-    value = value_in(stanza, key)
-    return cast("list[Any]", value) if isinstance(value, list) else []
-
-
-def _letters(key: str) -> str:
-    return key.replace("_", "").lower()
-
-
 def _entry(written: dict[str, Any]) -> dict[str, Any]:
     """Return a config entry with the keys Kind and Name. Raises Refusal. Consul validates the other keys."""
-    if repeated := first_repeated(map(_letters, written)):
+    if repeated := first_repeated(map(key_letters, written)):
         first = key_in(written, repeated[1])
         raise Refusal("it is there twice, in two spellings", path=as_path(first), value=NOT_SHOWN)
     if "apiVersion" in written:
@@ -75,7 +43,7 @@ def _entry(written: dict[str, Any]) -> dict[str, Any]:
     kind = _kind(written)
     if kind == PROXY_DEFAULTS:
         tracing_in(_config(written))
-    others = {key: value for key, value in written.items() if _letters(key) not in ("kind", "name")}
+    others = {key: value for key, value in written.items() if key_letters(key) not in ("kind", "name")}
     return {"Kind": kind, "Name": _name(written, kind), **others}
 
 
@@ -122,8 +90,8 @@ Intentions = dict[ServiceOrAll, Annotated[tuple[_Caller, ...], distinct()]]
 ConfigEntries = Annotated[tuple[Annotated[dict[str, Any], AfterValidator(_entry)], ...], AfterValidator(_different)]
 
 
-class MeshRuleSettings(Topic):
-    """The settings of the mesh's rules."""
+class EntrySettings(CoreSettings):
+    """The settings of intentions and other config entries."""
 
     intentions: Annotated[
         Intentions,
@@ -145,15 +113,6 @@ class MeshRuleSettings(Topic):
             ),
         ),
     ] = ()
-    team_rules: Annotated[
-        bool,
-        Setting(
-            purpose="Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and "
-            "other config entries, for the services that `serviceLogins` reserves for their namespace",
-            allowed="true or false; true only with meshNamespaces",
-            change=Change("in place, restarts no agent; `false` deletes these entries in Consul"),
-        ),
-    ] = False
     mesh_access_logs: Annotated[
         bool,
         Setting(
@@ -174,6 +133,10 @@ class MeshRuleSettings(Topic):
         return tracing_in(self.proxy_config)
 
     def _conflicts(self) -> Iterator[Conflict]:
+        for name in ("intentions", "config_entries", "mesh_access_logs"):
+            if getattr(self, name) and not self.acl_enabled:
+                reason = "aclEnabled is false, and the mesh's rules need ACLs: remove one of the settings"
+                yield Conflict([name], reason, value=NOT_SHOWN)
         for index, entry in enumerate(self.config_entries):
             kind, name = entry["Kind"], entry["Name"]
             if kind == INTENTIONS and name in self.intentions:

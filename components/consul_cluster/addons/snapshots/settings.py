@@ -6,10 +6,11 @@ from typing import Annotated
 
 from pydantic import AfterValidator, Field
 
+from consul_cluster.addons.snapshots.schedules import longest_pause, schedule
+from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN
-from consul_cluster.settings.schedules import longest_pause, schedule
-from consul_cluster.settings.setting import IN_PLACE, Change, Setting, guarded
-from consul_cluster.settings.topic import Conflict, Topic
+from consul_cluster.settings.setting import IN_PLACE, Change, Setting
+from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import (
     Host,
     Hours,
@@ -40,7 +41,6 @@ def _names_bucket_in_path(url: str) -> bool:
 Schedule = Annotated[Word, AfterValidator(schedule)]
 OptionalSchedule = Annotated[Word, AfterValidator(lambda text: text and schedule(text))]
 PositiveCount = Annotated[int, Field(ge=1, le=1_000_000)]
-SnapshotKey = Annotated[int, Field(ge=1, le=99)]
 # A server, a bucket, and optionally folders.
 OptionalBucketUrl = Annotated[
     Host,
@@ -51,7 +51,7 @@ OptionalBucketUrl = Annotated[
 ]
 
 
-class SnapshotSettings(Topic):
+class SnapshotSettings(CoreSettings):
     """The settings of scheduled snapshots."""
 
     snapshot_schedule: Annotated[
@@ -113,14 +113,6 @@ class SnapshotSettings(Topic):
             change=IN_PLACE,
         ),
     ] = ""
-    snapshot_key: Annotated[
-        SnapshotKey,
-        Setting(
-            purpose="The generation of the password that encrypts the snapshots",
-            allowed="a number from 1 to 99",
-            change=guarded("in place: the next snapshot changes the password; a smaller number is refused"),
-        ),
-    ] = 1
     snapshot_image: Annotated[
         Image,
         Setting(
@@ -129,6 +121,11 @@ class SnapshotSettings(Topic):
             change=IN_PLACE,
         ),
     ] = "restic/restic:0.18.1"
+
+    @property
+    def prepares_upgrades(self) -> bool:
+        """Return whether the running servers save a snapshot before an upgrade of Consul."""
+        return bool(self.snapshot_schedule)
 
     @property
     def snapshot_port(self) -> int | None:
