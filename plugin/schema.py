@@ -5,8 +5,8 @@ from inspect import cleandoc
 from typing import Any
 
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import COMPONENT_TYPE, PROJECT
 from consul_cluster.component import ConsulCluster
-from consul_cluster.identity import COMPONENT_TYPE, PROJECT
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry
 

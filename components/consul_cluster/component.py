@@ -9,27 +9,27 @@ from pydantic.alias_generators import to_camel
 from consul_cluster import phases
 from consul_cluster.addons.all_add_ons import AddOns
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.own_state import own_state
 from consul_cluster.changes.running_outputs import RunningOutputs, keep_outputs
 from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import read_update
-from consul_cluster.checks import check_changes, check_declaration, check_live_cluster, check_provider
+from consul_cluster.checks.before_update import check_changes, check_declaration, check_live_cluster, check_provider
+from consul_cluster.checks.live_cluster import read_live_cluster
+from consul_cluster.checks.update_warnings import provider_warnings, warnings
 from consul_cluster.engine.failures import Failure, fail_with_children
 from consul_cluster.engine.order import Steps
 from consul_cluster.engine.output_values import result_of, value_of
+from consul_cluster.engine.secret_settings import component_inputs, hide, hiding
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.stack import is_connected, read_state, require_engine
-from consul_cluster.evidence import require_agents
-from consul_cluster.identity import COMPONENT_TYPE
+from consul_cluster.jobs.evidence import require_agents
 from consul_cluster.kubernetes.namespace import refuse_takeover
 from consul_cluster.kubernetes.platform_checks import platform_warnings, unanswered
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
-from consul_cluster.live_cluster import read_live_cluster
-from consul_cluster.naming import Naming
 from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, output_values, running_values
-from consul_cluster.secret_settings import component_inputs, hide, hiding
 from consul_cluster.trust.given_ca import given_cas
-from consul_cluster.update_warnings import provider_warnings, warnings
 
 
 class ConsulCluster(pulumi.ComponentResource, Outputs):

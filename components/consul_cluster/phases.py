@@ -18,24 +18,24 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision, watch_seconds
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
-from consul_cluster.evidence import Evidence, gather_evidence, has_host, has_succeeded
 from consul_cluster.jobs.acl_job import create_acl_job
+from consul_cluster.jobs.evidence import Evidence, gather_evidence, has_host, has_succeeded
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
 from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
-from consul_cluster.naming import Naming
 from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
@@ -216,39 +216,36 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
     opts = protected(steps.next(job), when=settings.production)
     checks = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
     healthy = mark_healthy(cluster.naming.name, settings, cluster.update, checks, opts)
+    steps.done(healthy)
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
     # would wait for a leader.
-    mark_formed(cluster, steps.next(healthy))
+    mark_formed(cluster, steps.next())
     return healthy
 
 
 def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
-    """Let monitoring, users and applications reach the agents. Nobody gets a token before it exists."""
-    cluster, authority, acl, opts = base.cluster, base.authority, base.acl, base.opts
-    tokens = acl.current_secret_ids() if acl else None
-    ingress = create_ui_ingress(cluster, authority, agents.servers, opts)
-    create_logout(cluster, agents.files, acl, steps.next(healthy))
-    announce_ui(cluster, authority.chains, [healthy, *ingress], opts)
-    routed = has_host(ingress, cluster.settings.ingress_host)
-    keys, services = base.keys, base.services
+    """Create the web UI's Ingress, and the CronJob that logs out dead pods. Return what the outputs need."""
+    cluster, authority, acl = base.cluster, base.authority, base.acl
+    ingress = create_ui_ingress(cluster, authority, agents.servers, base.opts)
+    announce_ui(cluster, authority.chains, [healthy, *ingress], base.opts)
+    create_logout(cluster, agents.files, acl, steps.next())
     return Parts(
-        cluster,
-        keys,
-        authority,
-        base.certificates,
-        agents.files,
-        services,
-        tokens,
-        agents.evidence,
-        routed,
-        base.added.agent_config,
+        cluster=cluster,
+        keys=base.keys,
+        authority=authority,
+        certificates=base.certificates,
+        files=agents.files,
+        services=base.services,
+        tokens=acl.current_secret_ids() if acl else None,
+        evidence=agents.evidence,
+        routed=has_host(ingress, cluster.settings.ingress_host),
+        stanzas=base.added.agent_config,
     )
 
 
 def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> HealthyCore:
     """Return what add-ons build on. Nobody gets a token before it exists."""
     tokens = known_after(agents.acl_jobs, base.acl.current_secret_ids()) if base.acl else None
-    steps.done(healthy)
     return HealthyCore(
         base.cluster,
         base.added,

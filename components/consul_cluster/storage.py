@@ -8,10 +8,10 @@ import pulumi_random as random
 from pulumi_kubernetes.core.v1 import PersistentVolume, PersistentVolumeClaim, PersistentVolumeClaimSpecArgsDict
 from pulumi_kubernetes.core.v1 import PersistentVolumeClaimArgsDict as ClaimArgs
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import HOSTNAME_LABEL, SERVER
 from consul_cluster.engine.mocks import computed
-from consul_cluster.identity import HOSTNAME_LABEL, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE, SKIP_AWAIT
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.protection import protected, retained
 
 # No StorageClass has this name, so a claim binds only to an existing volume of this class, and creates no new one.

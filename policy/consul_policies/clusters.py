@@ -4,7 +4,15 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, COMPONENT_LABEL, COMPONENT_TYPE, INSTANCE_LABEL, NAME_LABEL, SERVER
+from consul_cluster.basics.identity import (
+    AGENT,
+    CLIENT,
+    COMPONENT_LABEL,
+    COMPONENT_TYPE,
+    INSTANCE_LABEL,
+    NAME_LABEL,
+    SERVER,
+)
 
 from .patches import with_patches
 from .pods import creates_pods, pod_labels

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.image_references import is_pinned
+from consul_cluster.basics.image_references import is_pinned
 
 from .pods import containers
 from .resources import Resource, Violation

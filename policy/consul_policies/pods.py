@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT
+from consul_cluster.basics.identity import AGENT
 
 from .resources import Resource
 from .values import dig, mapping, plain, sequence

@@ -4,7 +4,7 @@ import math
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from consul_cluster.quorum import tolerated_losses
+from consul_cluster.basics.quorum import tolerated_losses
 
 from .agent_configurations import agent_config
 from .clusters import DeclaredCluster, clusters

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from consul_cluster.addons.catalog.names import container_name
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tests.support.applications import account, application, instances
 from tests.support.consul import Consul, client_names, wait_for
 from tests.support.faults import Scene, killed

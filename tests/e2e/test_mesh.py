@@ -13,7 +13,7 @@ from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.image_references import tag_version
 from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
 from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for

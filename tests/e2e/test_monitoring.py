@@ -15,7 +15,7 @@ from cryptography import x509
 from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tests.support.consul import Consul
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE

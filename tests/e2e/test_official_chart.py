@@ -13,8 +13,8 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.consul_versions import MAINTAINED
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.consul_versions import MAINTAINED
+from consul_cluster.basics.image_references import tag_version
 from tests.support.applications import account, tried
 from tests.support.chart_values import chart_values
 from tests.support.consul import Consul, wait_for

@@ -12,8 +12,8 @@ import yaml
 from consul_cluster.addons.config_entries.names import KINDS
 from consul_cluster.addons.config_entries.stack_entries import entries_file
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
+from consul_cluster.basics.identity import MARK
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
-from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.dev_agent import DevAgent, dev_agent

@@ -13,11 +13,11 @@ import pytest
 
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import queries_file
+from consul_cluster.basics.identity import MARK
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import STEP_REFUSED, all_tokens
-from consul_cluster.identity import MARK
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import read_program, shell
-from consul_cluster.naming import Naming
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.graph import development

@@ -8,8 +8,8 @@ import pytest
 from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP
 from consul_cluster.addons.catalog.names import SYNC_GUARD
 from consul_cluster.addons.catalog.sync import sync_command, sync_environment
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent, in_background
 from tests.support.graph import development

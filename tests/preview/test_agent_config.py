@@ -5,10 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul import agent_config
 from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.consul.outside_agents import outside_config
-from consul_cluster.naming import Naming
 from consul_cluster.trust.keys import gossip_key
 from tests.support.graph import development
 from tools import toolchain

@@ -17,7 +17,7 @@ import yaml
 from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tools import toolchain
 
 RECORDINGS = Path(__file__).parent / "recordings"

@@ -14,8 +14,8 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import LOCAL_DISK_LABELS
 from consul_cluster.engine.stack import OLDEST_ENGINE
-from consul_cluster.identity import LOCAL_DISK_LABELS
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.addons import STORAGE_CLASS

@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from consul_cluster.identity import COMPONENT_TYPE
+from consul_cluster.basics.identity import COMPONENT_TYPE
 
 CA_CERTIFICATE = "-----BEGIN CERTIFICATE-----\nTUlORQ==\n-----END CERTIFICATE-----\n"
 

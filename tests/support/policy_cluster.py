@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from consul_cluster.identity import COMPONENT_TYPE
+from consul_cluster.basics.identity import COMPONENT_TYPE
 from policy.consul_policies import (
     acls,
     disruption,

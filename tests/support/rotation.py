@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 import typer
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.mark import healthy_mark
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation import steps
 from consul_cluster.operations.rotation.steps import Target

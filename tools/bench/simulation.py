@@ -11,7 +11,7 @@ from typing import Any
 
 from consul_cluster.addons.catalog.names import REGISTRATION, pods_service
 from consul_cluster.addons.mesh.names import NODE_PREFIX
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tests.support.applications import account, application
 from tests.support.consul import Consul
 from tests.support.pods import IDLE, running

@@ -13,7 +13,7 @@ from typing import Any
 import yaml
 from yaml.reader import Reader
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 from tools.errors import ToolError
 
 # The start of a line about the encryption of settings.

@@ -17,11 +17,11 @@ from consul_cluster.addons.peering.add_on import Peering
 from consul_cluster.addons.snapshots.add_on import Snapshots
 from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
-from consul_cluster.cluster import Cluster
 from consul_cluster.contribution import Contribution, combined
 from consul_cluster.engine.failures import Failure
-from consul_cluster.naming import Naming
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.phases import Foundation, HealthyCore
 
 ADD_ONS: tuple[type[AddOn], ...] = (

@@ -11,11 +11,11 @@ from dataclasses import dataclass, replace
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap, Secret, Service
 
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul import agent_config
 from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.order import known_after
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map
 from consul_cluster.network.services import Services

@@ -6,7 +6,7 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.pod_template import Role, max_unavailable, pod_template
-from consul_cluster.cluster import Cluster
+from consul_cluster.kubernetes.cluster import Cluster
 
 # The number of nodes is unknown here. One at a time, about 100 clients restart in this time.
 DAEMON_SET_MINUTES = 60

@@ -34,8 +34,9 @@ from consul_cluster.agents.mounts import (
     token_volumes,
 )
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.basics.identity import AGENT, SERVER, ZONE_LABEL
+from consul_cluster.basics.quorum import FAILURE_DOMAINS
 from consul_cluster.consul import agent_config
-from consul_cluster.identity import AGENT, SERVER, ZONE_LABEL
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import (
     CONTAINER_SECURITY,
@@ -47,7 +48,6 @@ from consul_cluster.kubernetes.pod import (
     variables,
 )
 from consul_cluster.network.services import pod_port
-from consul_cluster.quorum import FAILURE_DOMAINS
 from consul_cluster.settings import CoreSettings, Resources
 
 # How long a server that should stop waits at most, if the others are no majority without it (stop.sh). Kubernetes then

@@ -27,11 +27,11 @@ from consul_cluster.agents.pod_template import (
     pod_template,
 )
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import CLIENT, DAEMON_SET, REVISION_ANNOTATION, SERVER
 from consul_cluster.consul import agent_config
 from consul_cluster.engine.output_values import UNKNOWN
-from consul_cluster.identity import CLIENT, DAEMON_SET, REVISION_ANNOTATION, SERVER
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.pending_pod import watch_stateful_set
 from consul_cluster.kubernetes.protection import protected

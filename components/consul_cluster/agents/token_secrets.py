@@ -6,12 +6,12 @@ from dataclasses import dataclass
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap, Secret, SecretPatch
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, acl_config
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
 from consul_cluster.contribution import AclStep
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import CLIENT, SERVER
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys

@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.refusals import Refusal
-from consul_cluster.naming import Naming
 
 _LOST_STATE = Refusal(
     "the first `pulumi up` of a stack, if the namespace already has a cluster of the same name",

@@ -5,6 +5,8 @@ from typing import NamedTuple
 
 import pulumi
 
+from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes import mark
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import forgotten_alias
@@ -13,8 +15,6 @@ from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import State
-from consul_cluster.identity import COMPONENT_TYPE
-from consul_cluster.naming import Naming
 
 _CONFIG_MAP = "kubernetes:core/v1:ConfigMap"
 _STACK = "pulumi:pulumi:Stack"

@@ -9,9 +9,9 @@ from dataclasses import dataclass, field
 from functools import partial
 from typing import Any, NamedTuple
 
+from consul_cluster.basics.image_references import oldest_source, tag_version
+from consul_cluster.basics.quorum import majority, tolerated_losses
 from consul_cluster.changes.record import ACL_SEED, CA_KEY, FIXED, GOSSIP_KEY, SECRET_KEYS
-from consul_cluster.image_references import oldest_source, tag_version
-from consul_cluster.quorum import majority, tolerated_losses
 from consul_cluster.settings import PROJECT
 from consul_cluster.settings.generations import CA_KEYS, GOSSIP_KEYS, TOKEN_SETTINGS
 from consul_cluster.settings.problems import HIDDEN

@@ -4,8 +4,8 @@ import json
 from collections.abc import Iterator
 from typing import Any
 
+from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.engine.stack import State
-from consul_cluster.identity import COMPONENT_TYPE
 
 STASH_TYPE = "pulumi:index:Stash"
 

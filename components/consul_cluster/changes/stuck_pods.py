@@ -7,8 +7,8 @@ from typing import Any
 
 import pulumi
 
+from consul_cluster.basics.polling import poll
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
-from consul_cluster.polling import poll
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60

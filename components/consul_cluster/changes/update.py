@@ -7,14 +7,14 @@ from typing import Any
 
 import pulumi
 
+from consul_cluster.basics.identity import REVISION_ANNOTATION
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes import mark
 from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, server_settings
 from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
 from consul_cluster.changes.refusals import refusals
 from consul_cluster.changes.stack_state import STASH_TYPE, advertised, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.stack import State, is_connected
-from consul_cluster.identity import REVISION_ANNOTATION
-from consul_cluster.naming import Naming
 from consul_cluster.settings import PROJECT, CoreSettings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
 

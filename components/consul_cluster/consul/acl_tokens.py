@@ -11,8 +11,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
 

@@ -8,8 +8,8 @@ import uuid
 from collections.abc import Mapping
 from typing import Any
 
-from consul_cluster.image_references import tag_version
-from consul_cluster.naming import Naming
+from consul_cluster.basics.image_references import tag_version
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import CoreSettings, quantity
 from consul_cluster.settings.consul_settings import DEFAULT_VALUE_BYTES
 

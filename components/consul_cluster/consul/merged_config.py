@@ -6,6 +6,8 @@ from typing import Any, cast
 
 from pydantic.alias_generators import to_camel
 
+from consul_cluster.basics.identity import PROJECT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import (
     CLIENT_FILE,
     SERVER_FILE,
@@ -15,8 +17,6 @@ from consul_cluster.consul.agent_config import (
     server_config,
     size_limits,
 )
-from consul_cluster.identity import PROJECT
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import acl_stanza
 from consul_cluster.consul.agent_config import size_limits, tls_stanza
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings, Problem
 
 # As in HashiCorp's packages for Linux, https://developer.hashicorp.com/consul/docs/deploy/server/vm/requirements

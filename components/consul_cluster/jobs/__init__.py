@@ -1,4 +1,4 @@
-"""The Jobs that check, prepare and back up the cluster, and their scripts."""
+"""The Jobs that check and prepare the cluster, their scripts, and the evidence that an update has run."""
 
 from pathlib import Path
 

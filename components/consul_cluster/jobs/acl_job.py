@@ -11,7 +11,6 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     INITIAL_MANAGEMENT,
@@ -25,6 +24,7 @@ from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.kubernetes.scripts import in_sequence
 from consul_cluster.trust.fingerprint import fingerprint

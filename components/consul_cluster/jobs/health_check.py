@@ -11,12 +11,12 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import GOSSIP_MOUNT, gossip_volume, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.stateful_sets import rollout_minutes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import HEALTH
 from consul_cluster.consul.acl_tokens import GENERATION_META
 from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, HTTPS_PORT, KEYRING, RELOAD_MINUTES, SERVER_TLS_PORTS
-from consul_cluster.identity import HEALTH
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_of
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.immutable import create_config_map
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import CoreSettings

@@ -3,7 +3,7 @@
 import pulumi
 from pulumi_kubernetes.core.v1 import Secret, ServiceAccount
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 from consul_cluster.settings.generations import generation_name

@@ -8,7 +8,8 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.memory import NEED_METRICS, limit_bytes, with_memory
 from consul_cluster.agents.mounts import CONFIG_MOUNT, GOSSIP_MOUNT, MANAGEMENT_MOUNT, gossip_volume, management_volume
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.consul_versions import dotted
+from consul_cluster.basics.image_references import oldest_source, tag_version
 from consul_cluster.consul.agent_config import (
     CONFIG_DIR,
     HTTPS_PORT,
@@ -17,10 +18,9 @@ from consul_cluster.consul.agent_config import (
     RELOAD_MINUTES,
     election_seconds,
 )
-from consul_cluster.consul_versions import dotted
-from consul_cluster.image_references import oldest_source, tag_version
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, in_sequence
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.trust.keys import Keys

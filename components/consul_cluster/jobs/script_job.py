@@ -16,8 +16,8 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import TLS_MOUNT, tls_volume
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, HTTPS_PORT, TLS_DIR
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pending_pod import watch_job

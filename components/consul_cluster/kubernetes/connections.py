@@ -5,7 +5,7 @@ from ipaddress import ip_network
 
 from pulumi_kubernetes.networking.v1 import NetworkPolicyPeerArgsDict, NetworkPolicyPortArgsDict
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import CoreSettings
 
 Peers = list[NetworkPolicyPeerArgsDict]

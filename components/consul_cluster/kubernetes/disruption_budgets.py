@@ -3,8 +3,8 @@
 import pulumi
 from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
 
-from consul_cluster.cluster import Cluster
-from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
+from consul_cluster.basics.identity import CLIENT, DAEMON_SET, SERVER
+from consul_cluster.kubernetes.cluster import Cluster
 
 
 def create_disruption_budgets(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:

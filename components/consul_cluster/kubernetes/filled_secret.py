@@ -6,8 +6,8 @@ from collections.abc import Mapping
 import pulumi
 from pulumi_kubernetes.core.v1 import SecretPatch
 
-from consul_cluster.cluster import Cluster
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.protection import retained
 
 

@@ -9,7 +9,7 @@ from collections.abc import Mapping
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap, Secret
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.kubernetes.cluster import Cluster
 
 
 def create_secret(

@@ -8,18 +8,18 @@ import pulumi
 from pulumi_kubernetes.core.v1 import Namespace, Secret
 from pulumi_kubernetes.meta.v1.outputs import ObjectMeta
 
+from consul_cluster.basics.identity import PROJECT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import lost_state, missing_namespace, used_namespace
 from consul_cluster.changes.update import Update
-from consul_cluster.cluster import Cluster
 from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.mocks import is_mocked
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import stack_name
-from consul_cluster.identity import PROJECT
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.protection import protected, retained
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings
 
 # https://kubernetes.io/docs/concepts/security/pod-security-admission/

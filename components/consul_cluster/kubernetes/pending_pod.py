@@ -10,10 +10,10 @@ from typing import Any
 
 import pulumi
 
+from consul_cluster.basics.identity import selector
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.engine.hooks import resource_hook
 from consul_cluster.engine.output_values import hook_value
-from consul_cluster.identity import selector
 from consul_cluster.kubernetes.pod_state import CRASH, CRASH_REMEDY, crash, obstacle, with_remedy
 
 # The time between two looks. Most Jobs end before the first look.

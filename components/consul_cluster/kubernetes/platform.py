@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
+from consul_cluster.basics.identity import HOSTNAME_LABEL
 from consul_cluster.changes.provider_kubectl import KubectlError
-from consul_cluster.identity import HOSTNAME_LABEL
 from consul_cluster.settings import CoreSettings, Toleration
 
 _DEFAULT_CLASS = (

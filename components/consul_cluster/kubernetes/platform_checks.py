@@ -5,11 +5,11 @@ A missing StorageClass, API or storage node is refused. Too few nodes are only a
 
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.basics.identity import HOSTNAME_LABEL, PROJECT, ZONE_LABEL
+from consul_cluster.basics.quorum import FAILURE_DOMAINS
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
-from consul_cluster.identity import HOSTNAME_LABEL, PROJECT, ZONE_LABEL
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, listed
-from consul_cluster.quorum import FAILURE_DOMAINS
 from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 

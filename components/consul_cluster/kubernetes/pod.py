@@ -18,7 +18,7 @@ from pulumi_kubernetes.core.v1 import (
     WeightedPodAffinityTermArgsDict,
 )
 
-from consul_cluster.identity import HOSTNAME_LABEL
+from consul_cluster.basics.identity import HOSTNAME_LABEL
 from consul_cluster.settings import CoreSettings, ResourceAmounts, Resources, Toleration
 
 # A user ID above 10000 collides with no user of the node (checkov CKV_K8S_40). The pod can run without the image's own

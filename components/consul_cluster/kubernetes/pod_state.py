@@ -4,7 +4,7 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from consul_cluster.identity import AGENT
+from consul_cluster.basics.identity import AGENT
 
 READY = "Running"
 """The state of a pod that is ready."""

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pulumi
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import AGENT
 from consul_cluster.engine.order import known_after
-from consul_cluster.identity import AGENT
+from consul_cluster.kubernetes.cluster import Cluster
 
 
 def create_priority_class(cluster: Cluster, opts: pulumi.ResourceOptions) -> Cluster:

@@ -6,8 +6,8 @@ from typing import Any
 import pulumi
 from pulumi_kubernetes.core.v1 import ServiceAccount
 
-from consul_cluster.cluster import Cluster
-from consul_cluster.identity import AGENT
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.metadata import with_extra
 
 
@@ -15,15 +15,16 @@ def create_service_accounts(
     cluster: Cluster, others: Sequence[str], opts: pulumi.ResourceOptions
 ) -> Sequence[ServiceAccount]:
     """Create the ServiceAccounts of servers, clients, Jobs and `others`. A pod gets no token unless it asks."""
-    naming = cluster.naming
+    naming, settings = cluster.naming, cluster.settings
+    jobs = naming.jobs(acl=settings.acl_enabled, logins=settings.has_logins)
     return [
         ServiceAccount(
             name,
-            metadata=with_extra(cluster.metadata(name), cluster.settings.extra_metadata.service_accounts),
+            metadata=with_extra(cluster.metadata(name), settings.extra_metadata.service_accounts),
             automount_service_account_token=False,
             opts=opts,
         )
-        for name in (naming.name, naming.clients, *naming.workloads(cluster.settings), *others)
+        for name in (naming.name, naming.clients, *jobs, *others)
     ]
 
 

@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from itertools import cycle, islice
 from typing import TypeVar
 
+from consul_cluster.basics.identity import LOCAL_DISK_LABELS
 from consul_cluster.changes.update import Update
-from consul_cluster.identity import LOCAL_DISK_LABELS
 from consul_cluster.kubernetes.platform import Classes, Platform, listed
 from consul_cluster.settings import CoreSettings, SettingsError
 from consul_cluster.settings.problems import Problem

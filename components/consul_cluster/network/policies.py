@@ -8,7 +8,8 @@ from collections.abc import Iterator, Sequence
 import pulumi
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import CLIENT, DNS_NAMESPACE, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import (
     CLIENT_TLS_PORTS,
     DNS_PORT,
@@ -18,11 +19,12 @@ from consul_cluster.consul.agent_config import (
     SERVER_TLS_PORTS,
 )
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import CLIENT, DNS_NAMESPACE, SERVER
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
     Connection,
+    agent_pods,
     in_addresses,
     in_namespaces,
     openshift_dns,
@@ -31,7 +33,6 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings, port_of
 
 # Kubernetes' DNS, and the address of the DNS cache that a node may have
@@ -58,16 +59,10 @@ def allowed_connections(naming: Naming, settings: CoreSettings, added: Contribut
     Connections that depend on a setting come last: a setting then adds rules to a policy and moves no others.
     https://developer.hashicorp.com/consul/docs/install/ports
     """
-    agents, servers, clients = (
-        with_labels(naming.labels()),
-        with_labels(naming.labels(SERVER)),
-        with_labels(naming.labels(CLIENT)),
-    )
-    jobs = {job: with_labels(naming.workload_labels(job)) for job in naming.workloads(settings)}
-    preflight, health = jobs[naming.preflight], jobs[naming.health]
-    # The settings decide whether these Jobs exist.
-    acl, logout = jobs.get(naming.acl, []), jobs.get(naming.logout, [])
-    every_pod = [*agents, *workload_pods(naming, *jobs, *added.workloads)]
+    agents, servers, clients = agent_pods(naming), agent_pods(naming, SERVER), agent_pods(naming, CLIENT)
+    preflight, health = workload_pods(naming, naming.preflight), workload_pods(naming, naming.health)
+    acl = workload_pods(naming, naming.acl) if settings.acl_enabled else []
+    every_pod = [*agents, *workload_pods(naming, *_workloads(naming, settings, added))]
     members = [*agents, *in_addresses(settings.outside_agents.values())]
     other_projects, nodes = in_namespaces(settings.client_namespaces), in_addresses(settings.node_addresses)
 
@@ -106,8 +101,9 @@ def allowed_connections(naming: Naming, settings: CoreSettings, added: Contribut
         if not sink.startswith(("127.", "localhost:")):
             yield agents, ANYBODY, tcp_and_udp(port_of(sink))
     yield clients, in_addresses(settings.check_addresses), []
-    yield logout, servers, tcp(HTTPS_PORT)
-    yield logout, ANYBODY, KUBERNETES_API
+    if settings.has_logins:
+        yield workload_pods(naming, naming.logout), servers, tcp(HTTPS_PORT)
+        yield workload_pods(naming, naming.logout), ANYBODY, KUBERNETES_API
     yield from added.connections
 
 
@@ -118,9 +114,13 @@ def policy_specs(naming: Naming, settings: CoreSettings, added: Contribution) ->
         f"{naming.name}-agents": naming.labels(),
         f"{naming.name}-servers": naming.labels(SERVER),
         f"{naming.name}-clients": naming.labels(CLIENT),
-        **{job: naming.workload_labels(job) for job in (*naming.workloads(settings), *added.workloads)},
+        **{job: naming.workload_labels(job) for job in _workloads(naming, settings, added)},
     }
     return {name: _spec(labels, connections) for name, labels in pods.items()}
+
+
+def _workloads(naming: Naming, settings: CoreSettings, added: Contribution) -> list[str]:
+    return [*naming.jobs(acl=settings.acl_enabled, logins=settings.has_logins), *added.workloads]
 
 
 def _spec(labels: dict[str, str], connections: Sequence[Connection]) -> NetworkPolicySpecArgsDict:

@@ -8,14 +8,14 @@ from pulumi_kubernetes.core.v1 import Service, ServicePortArgsDict, ServiceSpecA
 from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import CLIENT, DAEMON_SET, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import DNS_PORT, GRPC_TLS_PORT, HTTPS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings, ObjectMetadata, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path

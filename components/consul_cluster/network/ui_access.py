@@ -10,13 +10,13 @@ from http.client import HTTPConnection, HTTPException
 
 import pulumi
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.naming import Naming
+from consul_cluster.basics.polling import poll
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.engine.mocks import is_mocked
 from consul_cluster.engine.output_values import value_of
 from consul_cluster.engine.provider_config import provider_config
-from consul_cluster.naming import Naming
-from consul_cluster.polling import poll
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.settings import CoreSettings
 
 _CALL_SECONDS = 3

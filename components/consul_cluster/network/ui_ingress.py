@@ -5,10 +5,10 @@ from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.core.v1 import Secret
 from pulumi_kubernetes.networking.v1 import Ingress, IngressSpecArgsDict
 
-from consul_cluster.cluster import Cluster
+from consul_cluster.basics.identity import SERVER
 from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.identity import SERVER
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.trust.authority import Authority
 
 

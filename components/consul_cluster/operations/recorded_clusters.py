@@ -10,10 +10,10 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
+from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes import mark
 from consul_cluster.changes.stack_state import STASH_TYPE
-from consul_cluster.identity import COMPONENT_TYPE
-from consul_cluster.naming import Naming
 from consul_cluster.operations.terminal import OperationError, run
 from consul_cluster.settings.generations import generation_name, generations
 from consul_cluster.trust.given_ca import given_cas

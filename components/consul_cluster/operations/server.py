@@ -6,6 +6,8 @@ from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import IO, Any, Self
 
+from consul_cluster.basics.identity import AGENT, CLIENT, selector
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import (
     ACL_DIR,
     ACL_FILE,
@@ -15,9 +17,7 @@ from consul_cluster.consul.agent_config import (
     OWN_URL,
     TLS_DIR,
 )
-from consul_cluster.identity import AGENT, CLIENT, selector
 from consul_cluster.kubernetes.scripts import with_library
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
 

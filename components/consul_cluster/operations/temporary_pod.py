@@ -5,10 +5,10 @@ from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import Any
 
-from consul_cluster.identity import AGENT
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.polling import poll
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 # How long the pod may take to start, and how long it then stays if the command is killed.
 _START_SECONDS = 300

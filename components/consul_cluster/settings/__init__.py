@@ -4,7 +4,7 @@ Of Pulumi they use only the type of outputs, and the error that it shows without
 before the first resource is registered.
 """
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.settings.core_settings import CoreSettings
 from consul_cluster.settings.pod_settings import OWN_VARIABLES, ObjectMetadata, Sidecar
 from consul_cluster.settings.problems import Problem, SettingsError

@@ -4,7 +4,7 @@ from typing import Annotated, Literal
 
 from pydantic import Field
 
-from consul_cluster.identity import DAEMON_SET
+from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.settings.setting import Change, Setting
 from consul_cluster.settings.topic import Topic
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, ResourceAmounts, Resources, Word, matching

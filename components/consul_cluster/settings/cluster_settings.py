@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from typing import Annotated
 
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN, is_service_name
 from consul_cluster.settings.setting import Change, Setting, guarded, refused
 from consul_cluster.settings.topic import Conflict, Topic

@@ -10,8 +10,8 @@ from typing import Self
 
 from pydantic import model_validator
 
-from consul_cluster.identity import DAEMON_SET
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.identity import DAEMON_SET
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings.access_settings import AccessSettings
 from consul_cluster.settings.client_settings import ClientSettings
 from consul_cluster.settings.cluster_settings import ClusterSettings

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Self, cast
 from pulumi import Output
 from pydantic import PrivateAttr, TypeAdapter, ValidationError, field_validator
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.settings.problems import HIDDEN, NOT_SHOWN, Problem, Refusal, SettingsError
 from consul_cluster.settings.setting import Entry, Setting
 from consul_cluster.settings.unknown_keys import belongs_to_project, unknown_key

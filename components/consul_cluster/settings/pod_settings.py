@@ -5,7 +5,7 @@ from typing import Annotated, Self
 
 from pydantic import AfterValidator, Field, model_validator
 
-from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
 from consul_cluster.settings.problems import Refusal
 from consul_cluster.settings.setting import IN_PLACE, ROLLING_UPDATE, Setting, rolling
 from consul_cluster.settings.topic import Topic

@@ -8,7 +8,7 @@ from typing import NamedTuple, cast
 from pulumi import RunError
 from pydantic.alias_generators import to_snake
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.settings.written_forms import UUID
 
 HIDDEN = "[secret]"

@@ -6,7 +6,7 @@ from typing import Annotated
 
 from pydantic import Field
 
-from consul_cluster.quorum import tolerated_losses
+from consul_cluster.basics.quorum import tolerated_losses
 from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN
 from consul_cluster.settings.quantities import quantity
 from consul_cluster.settings.setting import Change, Setting, guarded, refused, rolling

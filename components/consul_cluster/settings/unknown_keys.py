@@ -7,7 +7,7 @@ from difflib import get_close_matches
 from itertools import islice
 from typing import Any, cast
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.settings.problems import NOT_SHOWN, Problem
 
 # The configuration of Pulumi and its providers, which has keys such as kubernetes:namespace and azure:environment.

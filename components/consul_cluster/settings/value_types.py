@@ -21,7 +21,7 @@ from pydantic import (
 )
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.image_references import is_pinned
+from consul_cluster.basics.image_references import is_pinned
 from consul_cluster.settings.kubernetes_syntax import (
     KEY_ALLOWED,
     LABEL,

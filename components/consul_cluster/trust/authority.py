@@ -7,10 +7,11 @@ from datetime import UTC, datetime
 import pulumi
 import pulumi_tls as tls
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.engine.mocks import computed
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from consul_cluster.trust.given_ca import LOOPBACK, GivenCa
 from consul_cluster.trust.keys import CURVE, CaKey
 from consul_cluster.trust.subject import subject
@@ -136,7 +137,7 @@ class Authority:
         """Create a certificate for the servers, and one for the clients, if this program has a CA's private key."""
         if self._key is None:
             return None
-        names = (naming.server_dns_names(self._settings), naming.client_dns_names(self._settings))
+        names = (server_dns_names(naming, self._settings), client_dns_names(naming, self._settings))
         return AgentCertificates(
             self.sign(f"{naming.name}-server", names[0], opts), self.sign(f"{naming.name}-client", names[1], opts)
         )

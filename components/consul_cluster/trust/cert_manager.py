@@ -14,11 +14,12 @@ from cryptography.x509.oid import NameOID
 from cryptography.x509.verification import VerificationError
 from pulumi_kubernetes.apiextensions import CustomResource
 
-from consul_cluster.cluster import Cluster
 from consul_cluster.engine.mocks import computed, is_mocked
 from consul_cluster.kubernetes.annotations import WAIT_UNTIL_READY
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.settings import PROJECT, CoreSettings
 from consul_cluster.settings.generations import generation_name
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import LOOPBACK, USAGES, GivenCa, verify
 from consul_cluster.trust.keys import CURVE
@@ -74,7 +75,7 @@ def _try(
     unit = organizational_unit(settings, generation)
     # A new CA certificate needs a new trial.
     uri = _uri(f"trial {fingerprint(ca.certificate)}")
-    dns_names = [*naming.server_dns_names(settings), *naming.client_dns_names(settings)]
+    dns_names = [*server_dns_names(naming, settings), *client_dns_names(naming, settings)]
     request = tls.CertRequest(
         name,
         private_key_pem=key.private_key_pem,
@@ -166,8 +167,8 @@ def create_certificates(
             opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(custom_timeouts=_WAIT)),
         )
         for name, secret, dns_names in (
-            (naming.name, server_secret, naming.server_dns_names(settings)),
-            (naming.clients, client_secret, naming.client_dns_names(settings)),
+            (naming.name, server_secret, server_dns_names(naming, settings)),
+            (naming.clients, client_secret, client_dns_names(naming, settings)),
         )
     ]
 

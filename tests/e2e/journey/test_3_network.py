@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.identity import NAME_LABEL
+from consul_cluster.basics.identity import NAME_LABEL
 from tests.support.consul import Consul
 from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_NAMESPACE

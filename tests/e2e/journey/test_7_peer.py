@@ -4,8 +4,8 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from consul_cluster.consul_versions import MAINTAINED
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.consul_versions import MAINTAINED
+from consul_cluster.basics.image_references import tag_version
 from tests.support.consul import wait_for
 from tests.support.mesh import STORES, allowing, call, no_call_fails, rules, running_example, running_stores, with_mesh
 from tests.support.operations import consul_cluster

@@ -8,12 +8,12 @@ import pytest
 
 from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
+from consul_cluster.checks.live_cluster import read_live_cluster
 from consul_cluster.consul.merged_config import agent_configs, refused_configs
 from consul_cluster.consul.outside_agents import outside_config
-from consul_cluster.consul_versions import unmaintained_warning
-from consul_cluster.live_cluster import read_live_cluster
-from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError
 from tests.support.graph import development
 

@@ -7,9 +7,9 @@ import pulumi
 import pytest
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import record
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError
 from consul_cluster.trust.keys import gossip_key
 from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, production, stash

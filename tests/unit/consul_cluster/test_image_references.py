@@ -2,7 +2,7 @@
 
 import pytest
 
-from consul_cluster.image_references import is_pinned, oldest_source, tag_version
+from consul_cluster.basics.image_references import is_pinned, oldest_source, tag_version
 
 DIGEST = f"sha256:{'0' * 64}"
 

@@ -2,7 +2,8 @@
 
 import pytest
 
-from consul_cluster.naming import Naming, name_problem
+from consul_cluster.basics.naming import Naming, name_problem
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from tests.support.graph import development
 
 
@@ -21,11 +22,11 @@ def test_refused(name: str) -> None:
 def test_certificates_have_the_names_of_services_with_and_without_the_cluster_domain() -> None:
     settings = development(cluster_domain="k8s.example")
     naming = Naming("consul", "shop")
-    assert {"consul-client.shop.svc", "consul-client.shop.svc.k8s.example"} <= {*naming.client_dns_names(settings)}
-    assert {"consul-ui.shop.svc", "consul-ui.shop.svc.k8s.example"} <= {*naming.server_dns_names(settings)}
+    assert {"consul-client.shop.svc", "consul-client.shop.svc.k8s.example"} <= {*client_dns_names(naming, settings)}
+    assert {"consul-ui.shop.svc", "consul-ui.shop.svc.k8s.example"} <= {*server_dns_names(naming, settings)}
 
 
 def test_further_names_follow_those_of_the_servers_and_stand_once() -> None:
     naming, settings = Naming("consul", "shop"), development(server_dns_names=["localhost", " Consul.Example.com. "])
-    assert naming.server_dns_names(settings) == [*naming.server_dns_names(development()), "consul.example.com"]
-    assert naming.client_dns_names(settings) == naming.client_dns_names(development())
+    assert server_dns_names(naming, settings) == [*server_dns_names(naming, development()), "consul.example.com"]
+    assert client_dns_names(naming, settings) == client_dns_names(naming, development())

@@ -9,8 +9,9 @@ import pytest
 from cryptography.x509 import load_pem_x509_certificate
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.trust import cert_manager
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, given_cas
 from tests.support import graph
@@ -148,7 +149,7 @@ def test_cert_manager_issues_a_certificate_for_each_role() -> None:
     for kind in ("SelfSignedCert", "LocallySignedCert"):
         assert not recorder.of_kind(kind)
     naming = Naming("consul", "consul")
-    names = {"consul": naming.server_dns_names(settings), "consul-client": naming.client_dns_names(settings)}
+    names = {"consul": server_dns_names(naming, settings), "consul-client": client_dns_names(naming, settings)}
     certificates = recorder.of_kind("Certificate")
     assert set(certificates) == set(names)
     for name, item in certificates.items():

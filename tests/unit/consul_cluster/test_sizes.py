@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.naming import name_problem
+from consul_cluster.basics.naming import name_problem
 from consul_cluster.settings import ResourceAmounts, Resources
 from tests.support.graph import SNAPSHOTS, declare, production
 

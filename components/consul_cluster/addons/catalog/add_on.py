@@ -19,14 +19,14 @@ from consul_cluster.addons.catalog.registration_objects import (
 from consul_cluster.addons.catalog.sync import create_sync
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.contribution import AclStep, Contribution
-from consul_cluster.identity import SERVER
 from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, Connection, agent_pods, tcp, workload_pods
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT
 

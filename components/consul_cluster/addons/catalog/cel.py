@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from textwrap import dedent
 from typing import Any, cast
 
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 
 PREFIX = f"{PROJECT}/"
 

@@ -29,8 +29,8 @@ from consul_cluster.addons.catalog.cel import (
     variable,
 )
 from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, STATUS_PORT
-from consul_cluster.identity import AGENT
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 # Each upstream is compared with each other, and Kubernetes limits the cost of an expression.

@@ -2,8 +2,8 @@
 
 import hashlib
 
-from consul_cluster.identity import AGENT
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 
 REGISTRATION = "registration"
 """The role of the ConfigMap that the sidecars of applications read, and of the Role that allows it."""

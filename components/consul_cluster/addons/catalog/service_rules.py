@@ -19,8 +19,8 @@ from consul_cluster.addons.catalog.cel import (
     variable,
 )
 from consul_cluster.addons.catalog.name_owners import Owners, external_names
-from consul_cluster.identity import AGENT
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 SERVICE = f"{PREFIX}service"

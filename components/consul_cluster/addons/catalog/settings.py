@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from ipaddress import ip_address
 from typing import Annotated
 
-from consul_cluster.identity import AGENT, DAEMON_SET
+from consul_cluster.basics.identity import AGENT, DAEMON_SET
 from consul_cluster.settings import CoreSettings, ResourceAmounts, Resources
 from consul_cluster.settings.kubernetes_syntax import is_host_name, is_ip
 from consul_cluster.settings.network_settings import first_misfit

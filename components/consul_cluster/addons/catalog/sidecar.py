@@ -16,11 +16,11 @@ from consul_cluster.addons.catalog.annotation_rules import ANNOTATIONS, CONTAINE
 from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR, container_name
 from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell, without_comments
-from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources
 
 DRAIN_SECONDS = 5

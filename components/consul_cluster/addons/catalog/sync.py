@@ -14,8 +14,8 @@ from consul_cluster.addons.catalog.sync_pods import SERVICES_RULE, SLICES_RULE, 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.naming import Naming
 
 # For changes of the catalog, such as a restore. A change in Kubernetes begins a round at once.
 _AUDIT_SECONDS = 25

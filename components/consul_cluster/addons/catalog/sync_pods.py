@@ -12,9 +12,9 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.cluster import Cluster
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.jobs.script_job import Script, script_pod
+from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
 from consul_cluster.kubernetes.lint_waivers import LIVENESS_WAIVER, TOKEN_WAIVER, waivers

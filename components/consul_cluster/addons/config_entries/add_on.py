@@ -7,11 +7,11 @@ from consul_cluster.addons.config_entries.stack_entries import ENTRIES_FILE, ent
 from consul_cluster.addons.gateways.gateway_entries import known_kinds
 from consul_cluster.addons.team_rules.team_services import team_environment
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import MARK_TEXT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
-from consul_cluster.identity import MARK_TEXT
-from consul_cluster.naming import Naming
 
 # The servers have just accepted the ACLs, so only an election can delay the config entries.
 _ENTRIES_SECONDS = 60

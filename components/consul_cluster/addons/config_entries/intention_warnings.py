@@ -13,9 +13,9 @@ from consul_cluster.addons.catalog.annotated_services import annotation_inquiry
 from consul_cluster.addons.config_entries.names import SERVICE_KINDS
 from consul_cluster.addons.config_entries.stack_entries import Mention, listed_services, mentions
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.contribution import Inquiry
-from consul_cluster.identity import PROJECT
 
 # More would hide the rest of the preview.
 _MOST_WARNINGS = 10

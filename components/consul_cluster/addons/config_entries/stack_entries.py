@@ -22,8 +22,8 @@ from consul_cluster.addons.gateways.http_routes import with_route_defaults
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
 from consul_cluster.addons.peering.prepared_queries import failover_targets
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import AGENT, MARK
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT, MARK
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import Problem
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN

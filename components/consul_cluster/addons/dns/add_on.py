@@ -3,12 +3,12 @@
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.dns.cluster_dns import create_cluster_dns
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import DNS_NAMESPACE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.agent_config import DNS_PORT
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import DNS_NAMESPACE
 from consul_cluster.kubernetes.connections import agent_pods, in_addresses, in_namespaces, openshift_dns, tcp_and_udp
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 
 

@@ -12,7 +12,7 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.dns import SCRIPTS
-from consul_cluster.identity import DNS_NAMESPACE
+from consul_cluster.basics.identity import DNS_NAMESPACE
 from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
 from consul_cluster.kubernetes.deployments import create_deployment
 from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers

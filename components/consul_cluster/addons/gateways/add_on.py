@@ -11,10 +11,10 @@ from consul_cluster.addons.gateways.gateway_services import service_specs
 from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
 from consul_cluster.addons.gateways.names import gateway_name
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import Contribution, Inquiry, Question
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT
 

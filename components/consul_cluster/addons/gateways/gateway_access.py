@@ -14,9 +14,10 @@ from consul_cluster.addons.gateways.names import (
 from consul_cluster.addons.mesh.names import MESH_PORT, STATUS_PORT
 from consul_cluster.addons.monitoring.prometheus_objects import scrapers
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import READ, READ_CATALOG, Token
 from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
-from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
     Connection,
@@ -28,7 +29,6 @@ from consul_cluster.kubernetes.connections import (
     tcp,
     workload_pods,
 )
-from consul_cluster.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import is_ip
 
 

@@ -9,8 +9,8 @@ from consul_cluster.addons.gateways.http_routes import routed_services
 from consul_cluster.addons.gateways.names import gateway_name
 from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import PROJECT
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import PROJECT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import ObjectMetadata
 from consul_cluster.settings.kubernetes_syntax import is_ip
 

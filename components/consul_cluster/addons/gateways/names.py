@@ -1,9 +1,6 @@
 """The names of the gateways: in the settings, in Consul and in Kubernetes. Pure."""
 
-from typing import TYPE_CHECKING
-
-if TYPE_CHECKING:
-    from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 
 MESH_GATEWAY = "mesh"
 TERMINATING_GATEWAY = "terminating"
@@ -15,7 +12,7 @@ def gateway_service(gateway: str) -> str:
     return f"{gateway}_gateway"
 
 
-def gateway_name(naming: "Naming", gateway: str) -> str:
+def gateway_name(naming: Naming, gateway: str) -> str:
     """Return the name of a gateway's Deployment, ServiceAccount and Service."""
     return naming.of(f"{gateway}-gateway")
 

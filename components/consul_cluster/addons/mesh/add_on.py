@@ -28,11 +28,12 @@ from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
 from consul_cluster.addons.monitoring.alert_rule import alert_rule
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
 from consul_cluster.contribution import AclStep, Contribution
-from consul_cluster.identity import SERVER
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
@@ -44,7 +45,6 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT
 

@@ -34,11 +34,11 @@ from consul_cluster.addons.mesh.settings import (
     REQUESTS_KEY,
     REQUESTS_PER_MIB,
 )
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
-from consul_cluster.identity import AGENT
 from consul_cluster.kubernetes.pod import field_variables, requirements, variables
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.naming import Naming
 from consul_cluster.settings import Resources, quantity
 
 STATUS_PORT_NAME = "envoy-status"

@@ -2,7 +2,7 @@
 
 import re
 
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.image_references import tag_version
 
 # The oldest Envoy that a version of Consul lists, the newest Consul first.
 _OLDEST_ENVOYS = {(2, 1): (1, 37), (2, 0): (1, 35)}

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings import PROJECT
 
 # The first version that knows the key. An unknown key stops an agent.

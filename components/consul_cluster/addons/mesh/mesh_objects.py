@@ -25,11 +25,11 @@ from consul_cluster.addons.mesh.names import (
 )
 from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, scrapers
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import CLIENT, SERVER
+from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
 from consul_cluster.kubernetes.namespace import ensure_namespace
-from consul_cluster.naming import Naming
 from consul_cluster.network.services import GRPC_SERVICE_PORT, service_metadata
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:

@@ -20,7 +20,7 @@ from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.identity import MARK
+from consul_cluster.basics.identity import MARK
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.scripts import shell

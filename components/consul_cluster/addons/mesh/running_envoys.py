@@ -7,11 +7,11 @@ from typing import Any
 from consul_cluster.addons.mesh.envoy_versions import is_too_old, oldest_envoy
 from consul_cluster.addons.mesh.names import ENVOY
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.consul_versions import dotted
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid
 from consul_cluster.changes.update import Update
-from consul_cluster.consul_versions import dotted
 from consul_cluster.contribution import Inquiry, Question
-from consul_cluster.naming import Naming
 from consul_cluster.settings import Problem
 
 _NAMED_PODS = 5

@@ -9,8 +9,8 @@ from pydantic import Field
 from consul_cluster.addons.catalog.settings import CatalogSettings
 from consul_cluster.addons.mesh.envoy_versions import is_too_old, oldest_envoy
 from consul_cluster.addons.official_chart.settings import ChartSettings
-from consul_cluster.consul_versions import dotted
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.consul_versions import dotted
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings import Problem
 from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rolling
 from consul_cluster.settings.topic import Conflict

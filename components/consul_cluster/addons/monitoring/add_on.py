@@ -3,14 +3,14 @@
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, create_monitoring, scrapers
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import METRICS
 from consul_cluster.consul.agent_config import HTTPS_PORT, METRICS_PATH
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.connections import agent_pods, tcp
 from consul_cluster.kubernetes.platform import Api
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 
 # The usual relabelling rules of Prometheus read these annotations. Prometheus also needs the CA certificate and the

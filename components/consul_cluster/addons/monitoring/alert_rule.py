@@ -2,7 +2,7 @@
 
 from typing import Any
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 
 _DOCS = "https://developer.hashicorp.com/consul"
 

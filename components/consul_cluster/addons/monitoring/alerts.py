@@ -11,9 +11,9 @@ from typing import Any
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, pod_matchers
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import DAEMON_SET
-from consul_cluster.naming import Naming
-from consul_cluster.quorum import tolerated_losses
+from consul_cluster.basics.identity import DAEMON_SET
+from consul_cluster.basics.naming import Naming
+from consul_cluster.basics.quorum import tolerated_losses
 from consul_cluster.settings import quantity
 
 _HOUR_SECONDS = 3600

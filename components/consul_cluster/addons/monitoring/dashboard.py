@@ -5,7 +5,7 @@ import json
 from pathlib import Path
 from typing import Any
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 
 _DASHBOARD = Path(__file__).with_name("dashboard.json")
 

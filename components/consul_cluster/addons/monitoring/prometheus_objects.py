@@ -14,11 +14,11 @@ from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, METRICS_PATH
-from consul_cluster.identity import CLIENT, SERVER
 from consul_cluster.kubernetes.connections import Peers, in_addresses, in_namespaces
 from consul_cluster.kubernetes.immutable import create_secret
-from consul_cluster.naming import Naming
 from consul_cluster.trust.authority import Authority
 
 # https://prometheus-operator.dev/docs/api-reference/api/

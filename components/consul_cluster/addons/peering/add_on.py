@@ -10,11 +10,12 @@ from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.peering.peer_watch import create_peer_watch
 from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries_file
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, NAME_LABEL, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, Token
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
 from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
-from consul_cluster.identity import AGENT, COMPONENT_LABEL, NAME_LABEL, SERVER
 from consul_cluster.kubernetes.connections import (
     Connection,
     Peers,
@@ -25,7 +26,6 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 
 

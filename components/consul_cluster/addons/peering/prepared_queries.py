@@ -7,7 +7,7 @@ import json
 from typing import Any
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import MARK_TEXT
+from consul_cluster.basics.identity import MARK_TEXT
 
 QUERIES_FILE = "queries"
 """The key of the ACL Job's ConfigMap with the queries."""

@@ -9,7 +9,7 @@ from consul_cluster.addons.config_entries.names import EXPORTS, RESOLVER, value_
 from consul_cluster.addons.config_entries.settings import EntrySettings, ServiceOrAll
 from consul_cluster.addons.mesh.settings import MeshSettings
 from consul_cluster.addons.monitoring.settings import MonitoringSettings
-from consul_cluster.identity import AGENT
+from consul_cluster.basics.identity import AGENT
 from consul_cluster.settings.network_settings import AddressRanges
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting

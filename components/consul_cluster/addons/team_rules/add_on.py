@@ -5,13 +5,13 @@ from consul_cluster.addons.catalog.sync_pods import create_sync_pods
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC, team_services
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.contribution import Contribution
-from consul_cluster.identity import SERVER
 from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, agent_pods, tcp, workload_pods
-from consul_cluster.naming import Naming
 from consul_cluster.phases import HealthyCore
 
 

@@ -5,7 +5,7 @@ from consul_cluster.addons.catalog.sync_pods import NEW_PODS_FIRST, SyncProgram
 from consul_cluster.addons.team_rules import SCRIPTS
 from consul_cluster.addons.team_rules.team_services import RULES_SELECTOR, RULES_SYNC, TEAM_KINDS, team_environment
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import MARK
+from consul_cluster.basics.identity import MARK
 from consul_cluster.kubernetes.scripts import shell
 
 _WATCH_SECONDS = 20

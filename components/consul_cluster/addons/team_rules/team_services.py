@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterable
 from consul_cluster.addons.catalog.name_owners import name_owners
 from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
 from consul_cluster.all_settings import Settings
-from consul_cluster.identity import PROJECT
+from consul_cluster.basics.identity import PROJECT
 
 RULES_SYNC = "rules-sync"
 """The role of the pods that write the teams' config entries."""

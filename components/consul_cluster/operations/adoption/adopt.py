@@ -10,11 +10,11 @@ from typing import Any
 
 import typer
 
+from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.changes import mark
 from consul_cluster.changes.stack_state import OUTPUTS_TYPE, STASH_TYPE
 from consul_cluster.changes.update import ADOPTS
 from consul_cluster.consul.agent_config import RELOAD_MINUTES
-from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.operations.adoption import live_values
 from consul_cluster.operations.adoption.existing_objects import Resource, existing, has_generated_name
 from consul_cluster.operations.adoption.live_values import Object

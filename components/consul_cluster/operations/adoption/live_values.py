@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import count, takewhile
 from typing import Any
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX, RECOVERY
 from consul_cluster.consul.agent_config import KEYRING_FILE, SERVER_ACL
-from consul_cluster.naming import Naming
 from consul_cluster.operations.server import agent_container
 from consul_cluster.settings.generations import GOSSIP_KEYS, TOKEN_SETTINGS, generation_name
 

@@ -2,14 +2,14 @@
 
 import json
 
+from consul_cluster.basics.identity import selector
+from consul_cluster.basics.polling import poll
 from consul_cluster.consul.agent_config import CA_CERTIFICATE, RELOAD_MINUTES
-from consul_cluster.identity import selector
 from consul_cluster.operations.adoption.live_values import files
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.server import CA_CERTIFICATES, Server
 from consul_cluster.operations.terminal import OperationError, run
-from consul_cluster.polling import poll
 from consul_cluster.settings.generations import CA_KEYS
 
 _END = "-----END CERTIFICATE-----\n"

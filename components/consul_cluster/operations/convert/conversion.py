@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from consul_cluster.addons.gateways.names import gateway_service
-from consul_cluster.identity import AGENT, PROJECT
+from consul_cluster.basics.identity import AGENT, PROJECT
 from consul_cluster.operations.convert.chart_pods import CHART_GROUP, mesh_pod
 from consul_cluster.operations.convert.chart_values import chart_values, convert_values
 from consul_cluster.operations.convert.custom_resources import Rule, convert_resource

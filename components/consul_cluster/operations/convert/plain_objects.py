@@ -9,8 +9,8 @@ from copy import deepcopy
 
 from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
 from consul_cluster.addons.catalog.cel import PREFIX
-from consul_cluster.identity import AGENT
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.convert.chart_annotations import (
     OF_PODS,
     OF_SERVICES,

@@ -8,9 +8,9 @@ from consul_cluster.addons.config_entries.stack_entries import unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import unusable_gateways
 from consul_cluster.addons.helm_values import counterpart
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import AGENT, PROJECT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.merged_config import refused_configs
-from consul_cluster.identity import AGENT, PROJECT
-from consul_cluster.naming import Naming
 from consul_cluster.operations.convert.outcomes import Carried, Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, merged

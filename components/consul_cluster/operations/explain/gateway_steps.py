@@ -9,7 +9,7 @@ from consul_cluster.addons.config_entries.names import value_in
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name, gateway_service
 from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.addons.mesh.names import ENVOY
-from consul_cluster.identity import selector
+from consul_cluster.basics.identity import selector
 from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
 from consul_cluster.operations.explain.facts import Json, ask_envoy, envoy_clusters, live_entries, upstream_of
 from consul_cluster.operations.explain.findings import (

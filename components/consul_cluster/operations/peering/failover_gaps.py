@@ -8,7 +8,7 @@ from consul_cluster.addons.catalog.names import container_name
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, EXPORTS, INTENTIONS
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_service
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_PORT
-from consul_cluster.identity import selector
+from consul_cluster.basics.identity import selector
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.terminal import OperationError
 

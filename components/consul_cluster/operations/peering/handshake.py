@@ -5,13 +5,13 @@ from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
+from consul_cluster.basics.identity import MARK
+from consul_cluster.basics.polling import poll
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
-from consul_cluster.identity import MARK
 from consul_cluster.operations.peering.sides import Side
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ACTIVE, ENDED, dials, peer_states
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 # A side accepts no second connection of its peer, and notices within 2 minutes that the first one is dead.
 _TIMEOUT_SECONDS = 180

@@ -2,11 +2,11 @@
 
 from datetime import UTC, datetime
 
+from consul_cluster.basics.polling import poll
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import ask
 from consul_cluster.operations.status.report import status
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 # A new server needs about 20 s for each GB of data, and 10 s until it votes.
 _TIMEOUT_SECONDS = 900

@@ -13,12 +13,12 @@ from typing import Any
 
 import typer
 
+from consul_cluster.basics.quorum import majority
 from consul_cluster.consul.agent_config import DATA_DIR, OWN_URL, VOTER_FILE
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.recovery.completion import wait_until_complete
 from consul_cluster.operations.server import CA_CERTIFICATES, RESTART, Server, check_context
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.quorum import majority
 from consul_cluster.settings import MOST_SERVERS
 
 # Kubernetes tries for half a minute to reach a node that is gone. A server that only answers late may have the data.

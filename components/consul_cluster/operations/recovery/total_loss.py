@@ -6,7 +6,8 @@ from pathlib import Path
 
 import typer
 
-from consul_cluster.identity import selector
+from consul_cluster.basics.identity import selector
+from consul_cluster.basics.polling import poll
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.operations.recovery.completion import wait_until_complete
 from consul_cluster.operations.recovery.minority import EMPTY, look
@@ -17,7 +18,6 @@ from consul_cluster.operations.snapshots.restore import restore
 from consul_cluster.operations.snapshots.save import file_name
 from consul_cluster.operations.snapshots.temporary_server import registrations_in, temporary_server
 from consul_cluster.operations.terminal import OperationError, require_terminal, run_in_terminal
-from consul_cluster.polling import poll
 
 # A server that is needed by the majority stops after 120 s, and Kubernetes kills it 30 s later.
 _TIMEOUT_SECONDS = 180

@@ -11,8 +11,8 @@ import typer
 from pydantic import TypeAdapter, ValidationError
 
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import PROJECT
 from consul_cluster.changes.refusals import refusals
-from consul_cluster.identity import PROJECT
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.operations.terminal import OperationError, TerminalError, run, run_in_terminal
 from consul_cluster.settings.generations import GOSSIP_KEYS

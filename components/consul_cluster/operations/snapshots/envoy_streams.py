@@ -4,12 +4,12 @@ A server sends them only data with a higher index than the last (serverLocalNoti
 agent/consul/watch/server_local.go), and keeps the certificates of a CA that the snapshot has replaced.
 """
 
-from consul_cluster.identity import SERVER, selector
+from consul_cluster.basics.identity import SERVER, selector
+from consul_cluster.basics.polling import poll
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 _READY_SECONDS = 180
 

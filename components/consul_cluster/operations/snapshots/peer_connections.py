@@ -4,12 +4,12 @@ from contextlib import suppress
 from datetime import datetime
 
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS
+from consul_cluster.basics.polling import poll
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import RESTART, Server
 from consul_cluster.operations.status.answers import peerings_of
 from consul_cluster.operations.status.peer_states import ENDED, peer_states
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 # After a restore, autopilot can take a healthy server for unhealthy for some seconds.
 _HEALTHY_SECONDS = 30

@@ -6,14 +6,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from consul_cluster.identity import AGENT, CLIENT, selector
+from consul_cluster.basics.identity import AGENT, CLIENT, selector
+from consul_cluster.basics.polling import poll
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import RESTART, Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.registrations import Registration, foreign_nodes
 from consul_cluster.operations.snapshots.save import open_file, save
 from consul_cluster.operations.terminal import OperationError
-from consul_cluster.polling import poll
 
 _RESTORE = """
 file=$(mktemp)

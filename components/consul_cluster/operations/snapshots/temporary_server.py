@@ -6,7 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from consul_cluster.identity import COMPONENT_LABEL
+from consul_cluster.basics.identity import COMPONENT_LABEL
 from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.server import Server, agent_container
 from consul_cluster.operations.snapshots.registrations import Registration

@@ -15,9 +15,9 @@ from consul_cluster.addons.mesh.names import MESH_SYNC
 from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.team_rules.team_services import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY
 from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
-from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
-from consul_cluster.identity import NAME_LABEL
+from consul_cluster.basics.identity import NAME_LABEL
 from consul_cluster.kubernetes.pod_state import CRASH_REMEDY, ENDING, READY, crash, obstacle, pod_state, with_remedy
 
 

@@ -9,8 +9,9 @@ from cryptography import x509
 from consul_cluster.addons.monitoring.alerts import FULL_DISK_PERCENT
 from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
-from consul_cluster.consul_versions import unmaintained_warning
-from consul_cluster.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
+from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
+from consul_cluster.basics.quorum import majority
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import container_of_agent
@@ -18,7 +19,6 @@ from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
 from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
 from consul_cluster.operations.status.pod_problems import crashed
-from consul_cluster.quorum import majority
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
 from consul_cluster.trust.subject import generations_in
 

@@ -7,9 +7,9 @@ import pytest
 from pulumi import RunError
 
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE
 from consul_cluster.consul.merged_config import agent_configs
-from consul_cluster.naming import Naming
 from consul_cluster.settings import OWN_VARIABLES
 from tests.support.graph import Inputs, declare, development, production
 from tests.support.settings import ADDITIONS, DEVELOPMENT, as_config

@@ -5,9 +5,9 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import stable_client_config
 from consul_cluster.consul.merged_config import agent_configs, refused_configs
-from consul_cluster.naming import Naming
 from tests.support.graph import declare, development
 
 NAMING = Naming("consul", "consul")

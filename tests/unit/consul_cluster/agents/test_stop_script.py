@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from consul_cluster.agents import SCRIPTS
+from consul_cluster.basics.quorum import majority
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.quorum import majority
 from tests.support.autopilot import autopilot_server, autopilot_state, fake_curl
 from tests.support.image import run_in_image
 from tests.support.scripts import fake_clock, write_program

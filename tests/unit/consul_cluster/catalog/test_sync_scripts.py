@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.addons.catalog.sync import sync_command, sync_environment
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tests.support.graph import development
 from tests.support.image import image_command, run_in_image
 

@@ -2,9 +2,9 @@
 
 import pytest
 
+from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.changes.running_outputs import without_removed
 from consul_cluster.changes.stack_state import OUTPUTS_TYPE, last_outputs
-from consul_cluster.identity import COMPONENT_TYPE
 
 
 @pytest.mark.parametrize(

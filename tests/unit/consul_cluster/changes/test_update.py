@@ -7,12 +7,12 @@ import pulumi
 import pytest
 
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.changes.attempts import SERVER_SETTINGS
 from consul_cluster.changes.own_state import clusters_named
 from consul_cluster.changes.record import record
 from consul_cluster.changes.update import Update, read_update, update_of
 from consul_cluster.engine.stack import read_state
-from consul_cluster.identity import COMPONENT_TYPE
 from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import SNAPSHOTS, development, in_state, production, server_addresses, stash
 

@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import accessor_ids, acl_config, all_tokens
-from consul_cluster.naming import Naming
 from tests.support.graph import SNAPSHOTS, production
 
 NAMING = Naming("consul", "consul")

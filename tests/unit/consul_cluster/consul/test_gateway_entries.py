@@ -12,8 +12,8 @@ from hypothesis import strategies as st
 from consul_cluster.addons.catalog.settings import host_and_port
 from consul_cluster.addons.config_entries.stack_entries import stack_entries, unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import known_kinds, unusable_gateways
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError
 from tests.support.graph import production
 from tests.support.parsed_settings import assert_refused, parse

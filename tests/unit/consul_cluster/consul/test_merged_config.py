@@ -4,9 +4,9 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.merged_config import agent_configs, refused_configs, unequal_limits
 from consul_cluster.consul.outside_agents import outside_config
-from consul_cluster.naming import Naming
 from tests.support.graph import development
 
 NAMING = Naming("consul", "consul")

@@ -7,8 +7,8 @@ import pulumi
 import pytest
 
 from consul_cluster.addons.config_entries.stack_entries import entries_file, mentions, stack_entries, unusable_entries
-from consul_cluster.identity import MARK
-from consul_cluster.naming import Naming
+from consul_cluster.basics.identity import MARK
+from consul_cluster.basics.naming import Naming
 from tests.support.graph import PEERS, declare, development
 
 

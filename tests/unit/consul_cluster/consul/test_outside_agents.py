@@ -1,7 +1,7 @@
 """The names of agents outside Kubernetes."""
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.outside_agents import unusable_names
-from consul_cluster.naming import Naming
 from tests.support.graph import development
 
 ADDRESSES = ("10.0.8.1", "10.0.8.2", "10.0.8.3")

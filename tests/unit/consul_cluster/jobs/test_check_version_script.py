@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.image_references import oldest_source, tag_version
+from consul_cluster.basics.image_references import oldest_source, tag_version
 from consul_cluster.jobs import SCRIPTS
 from tests.support.image import functions_of, run_in_image
 from tests.support.scripts import write_program

@@ -4,14 +4,14 @@ import pytest
 
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_DISK_LABELS, ZONE_LABEL
 from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
-from consul_cluster.checks import check_live_cluster
-from consul_cluster.identity import HOSTNAME_LABEL, LOCAL_DISK_LABELS, ZONE_LABEL
+from consul_cluster.checks.before_update import check_live_cluster
+from consul_cluster.checks.live_cluster import LiveCluster
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, classes_in, listed, needed_apis, nodes_in
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, unanswered
 from consul_cluster.kubernetes.storage_choice import with_storage
-from consul_cluster.live_cluster import LiveCluster
 from consul_cluster.settings import SettingsError
 from tests.support.graph import development, production
 from tests.support.settings import DEVELOPMENT, as_config

@@ -14,8 +14,8 @@ from consul_cluster.addons.catalog.annotated_services import annotated_services
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.addons.config_entries.intention_warnings import unknown_service_warnings
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
-from consul_cluster.naming import Naming
 from tests.support.graph import development
 from tests.support.scripts import write_program
 from tests.support.settings import DEVELOPMENT, as_config

@@ -4,7 +4,7 @@ from typing import Any
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.mesh.mesh_objects import mesh_policy, open_ports_policy
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from tests.support.graph import declare, development
 
 MESH = {"client_namespaces": ("shop", "bank"), "register_pods": True, "mesh_namespaces": ("shop",)}

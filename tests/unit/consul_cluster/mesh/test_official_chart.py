@@ -5,8 +5,9 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.settings import SettingsError
+from consul_cluster.trust.dns_names import server_dns_names
 from tests.support.chart_values import chart_values
 from tests.support.graph import declare, production
 
@@ -60,7 +61,7 @@ def test_the_values_name_the_servers_of_a_default_stack() -> None:
     ports = {port["name"]: port["port"] for port in declared["Service consul"]["spec"]["ports"]}
     assert (servers["httpsPort"], servers["grpcPort"]) == (ports["https"], ports["grpc-tls"])
     assert servers["hosts"] == [naming.host("consul")]
-    assert servers["tlsServerName"] in naming.server_dns_names(settings)
+    assert servers["tlsServerName"] in server_dns_names(naming, settings)
     assert VALUES["global"]["datacenter"] == settings.datacenter
 
 

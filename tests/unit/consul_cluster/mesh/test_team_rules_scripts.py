@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
 from consul_cluster.addons.team_rules.team_services import TEAM_KINDS, TEAM_MARK
-from consul_cluster.identity import MARK
+from consul_cluster.basics.identity import MARK
 from tests.support.graph import development
 from tests.support.image import image_command
 

@@ -11,8 +11,9 @@ from pulumi.runtime.rpc import unwrap_rpc_secret
 from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.addons.monitoring.prometheus_objects import RULES_FILE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from tests.support.graph import CA_EXPIRY, PASSWORD, Inputs, Recorder, declare, development, production
 
 NAMING = Naming("consul", "consul")
@@ -61,7 +62,7 @@ def test_a_service_monitor_selects_each_agent_once() -> None:
 
 def test_a_scrape_verifies_the_agent_and_sends_the_metrics_token() -> None:
     settings = production(**OPERATOR)
-    names = {"consul": NAMING.server_dns_names(settings), "consul-client": NAMING.client_dns_names(settings)}
+    names = {"consul": server_dns_names(NAMING, settings), "consul-client": client_dns_names(NAMING, settings)}
     for name, monitor in declare(settings).of_kind("ServiceMonitor").items():
         (endpoint,) = monitor["spec"]["endpoints"]
         assert endpoint["scheme"] == "https"

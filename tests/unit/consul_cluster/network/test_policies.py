@@ -5,7 +5,7 @@ from typing import Any
 import pytest
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.network.policies import policy_specs
 from tests.support.graph import SNAPSHOTS, development, production
 

@@ -2,7 +2,7 @@
 
 import socket
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.network.ui_access import ingress_obstacle, way_to_ui
 from tests.support.graph import development, production
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster, choose, clusters
 from consul_cluster.operations.terminal import OperationError
 from tests.support.exported import CA_CERTIFICATE, exported

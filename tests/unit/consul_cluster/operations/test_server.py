@@ -7,8 +7,8 @@ from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import ACL_DIR
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server, server_of
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, OperationError

@@ -6,7 +6,7 @@ from typing import IO, Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations import temporary_pod as module
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.temporary_pod import temporary_pod, waiting_job

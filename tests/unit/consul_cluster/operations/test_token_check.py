@@ -5,8 +5,8 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.token_check import token_problem

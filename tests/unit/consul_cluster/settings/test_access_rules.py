@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
 from consul_cluster.settings import SettingsError
 from tests.support.parsed_settings import parse
 

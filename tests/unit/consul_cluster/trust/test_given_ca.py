@@ -17,7 +17,8 @@ from cryptography.x509 import (
 )
 from cryptography.x509.oid import ExtendedKeyUsageOID, ExtensionOID
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from consul_cluster.trust.given_ca import as_pkcs8, given_cas, unusable_cas, vouches
 from tests.support.graph import development
 from tests.support.own_ca import DAY, NOW, Ca, OwnCa, ca, chained, key_usage, own_ca
@@ -47,7 +48,7 @@ ALL_NAMES = ("localhost", "dc1.consul", "svc", "cluster.local")
 def problems(own: OwnCa, **changes: Any) -> list[str]:
     """Return the problems of settings with a CA, of which none may show the key."""
     settings = development(**{"ca_certificates": {"1": own.chain}, "ca_private_keys": {"1": own.key}} | changes)
-    names = [*NAMING.server_dns_names(settings), *NAMING.client_dns_names(settings)]
+    names = [*server_dns_names(NAMING, settings), *client_dns_names(NAMING, settings)]
     found = [str(problem) for problem in unusable_cas(settings, names, NOW)]
     keys = [key for key in settings.ca_private_keys.values() if key]
     assert not any(shows(text, key) for text in found for key in keys)

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.naming import Naming
 from consul_cluster.operations.adoption import live_values
 from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import declare, development, production

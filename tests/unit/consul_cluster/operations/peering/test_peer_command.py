@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 from typer.testing import CliRunner
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.cli import app
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import OperationError

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.recovery.minority import EMPTY, Survivor, check_loss, look
 from consul_cluster.operations.server import CA_CERTIFICATES, Server

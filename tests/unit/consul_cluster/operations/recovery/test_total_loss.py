@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.recovery import total_loss
 from consul_cluster.operations.server import Server

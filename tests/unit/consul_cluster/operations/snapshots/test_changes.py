@@ -6,7 +6,7 @@ from typing import IO, Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.changes import Changes, changed_keys, compare, missing_services, other_changes
 from consul_cluster.operations.terminal import Input

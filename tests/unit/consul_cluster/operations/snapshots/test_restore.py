@@ -10,8 +10,8 @@ from unittest.mock import Mock
 
 import pytest
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
@@ -194,7 +194,7 @@ def test_only_refused_config_entries_let_the_restore_go_on(
 
 
 def test_an_interrupted_restore_says_what_to_do(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consul_cluster.polling.time.sleep", Mock(side_effect=KeyboardInterrupt))
+    monkeypatch.setattr("consul_cluster.basics.polling.time.sleep", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(OperationError, match=r"is not complete, .* restore the file again"):
         restore(FakeServer(), CLUSTER, file, REGISTRATIONS, file.with_name("before.snap"))
 

@@ -7,7 +7,7 @@ from typing import IO, Self
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.save import save
 from consul_cluster.operations.terminal import Input, OperationError

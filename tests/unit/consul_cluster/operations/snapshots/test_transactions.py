@@ -8,7 +8,7 @@ from typing import IO, Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.transactions import Limits, Request, limits_of, requests, write_keys
 from consul_cluster.operations.terminal import Input, OperationError

@@ -9,7 +9,7 @@ from unittest.mock import Mock
 import pytest
 
 from consul_cluster.addons.gateways.names import gateway_name
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server
 from consul_cluster.operations.status.answers import AgentAnswer, ask

@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.naming import Naming
+from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.peer_states import Peerings, as_line, peer_problems, peer_states
 

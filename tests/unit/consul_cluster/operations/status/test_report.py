@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.identity import CLIENT, COMPONENT_LABEL, NAME_LABEL, SERVER
+from consul_cluster.basics.identity import CLIENT, COMPONENT_LABEL, NAME_LABEL, SERVER
+from consul_cluster.basics.naming import Naming
 from consul_cluster.kubernetes.pod_state import pod_state
-from consul_cluster.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.pod_problems import cannot_start, not_ready

@@ -3,7 +3,7 @@
 A version is what `tag_version` returns; it is empty if it is not known. The sources are in docs/reference/versions.md.
 """
 
-from consul_cluster.image_references import tag_version
+from consul_cluster.basics.image_references import tag_version
 
 MAINTAINED = (2, 1)
 """The oldest minor version that gets security fixes."""

@@ -5,8 +5,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from consul_cluster.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
-from consul_cluster.settings import MOST_SERVERS, CoreSettings
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
 
 # A Service's name must be an RFC 1035 label. A CronJob's name may have 52 characters, and the longest one is
 # NAME-snapshot-test: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/
@@ -143,32 +142,10 @@ class Naming:
         labels = {NAME_LABEL: AGENT, INSTANCE_LABEL: self.name}
         return labels | ({COMPONENT_LABEL: component} if component else {})
 
-    def workloads(self, settings: CoreSettings) -> Sequence[str]:
-        """Return the names of the workloads beside the agents: Jobs, CronJobs and Deployments."""
-        optional = {
-            self.acl: settings.acl_enabled,
-            self.logout: settings.has_logins,
-        }
-        return [self.preflight, self.health, *(name for name, wanted in optional.items() if wanted)]
+    def jobs(self, *, acl: bool, logins: bool) -> list[str]:
+        """Return the names of the core's Jobs and CronJobs, for a cluster with or without ACLs and logins."""
+        return [self.preflight, self.health, *([self.acl] if acl else []), *([self.logout] if logins else [])]
 
     def workload_labels(self, workload: str) -> dict[str, str]:
         """Return the labels of a workload's pods. NAME_LABEL differs, or the agents' DNS Service would select them."""
         return self.labels() | {NAME_LABEL: workload}
-
-    def server_dns_names(self, settings: CoreSettings) -> list[str]:
-        """Return the DNS names in the servers' certificate. They do not depend on the number of servers."""
-        # With verify_server_hostname, agents accept a server only if its certificate has the first name.
-        own = [f"server.{settings.datacenter}.{settings.domain}", "localhost"]
-        services = [self.host(service) for service in (self.ui_service, *self.server_pods(MOST_SERVERS))]
-        names = own + _names(settings, self.host(self.name), *services)
-        return [*names, *(name for name in settings.server_dns_names if name not in names)]
-
-    def client_dns_names(self, settings: CoreSettings) -> list[str]:
-        """Return the DNS names in the certificate of the clients' API."""
-        return [*_names(settings, self.host(self.clients), self.host(self.client_api)), "localhost"]
-
-
-def _names(settings: CoreSettings, headless: str, *others: str) -> list[str]:
-    """Return the names of a headless Service, its pods and other Services, with and without the cluster domain."""
-    names = [headless, f"*.{headless}", *others]
-    return [*names, *(f"{name}.{settings.cluster_domain}" for name in names)]

@@ -5,8 +5,8 @@ from dataclasses import dataclass
 import pulumi
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings
 
 

@@ -5,20 +5,21 @@ from datetime import datetime
 
 import pulumi
 
+from consul_cluster.basics.naming import Naming, name_problem
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.refused_changes import refused_changes
 from consul_cluster.changes.update import Update
+from consul_cluster.checks.live_cluster import LiveCluster
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import RENDER, provider_renders
 from consul_cluster.kubernetes.platform_checks import platform_problems
-from consul_cluster.live_cluster import LiveCluster
-from consul_cluster.naming import Naming, name_problem
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import CoreSettings, SettingsError
 from consul_cluster.settings.generations import generation_name
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, unusable_cas
 
@@ -72,5 +73,5 @@ def check_live_cluster(settings: CoreSettings, update: Update, live: LiveCluster
 
 def _signed_names(naming: Naming, settings: CoreSettings) -> Sequence[str]:
     """Return the DNS names for which the cluster's CA signs certificates."""
-    names = [*naming.server_dns_names(settings), *naming.client_dns_names(settings)]
+    names = [*server_dns_names(naming, settings), *client_dns_names(naming, settings)]
     return [*names, settings.ingress_host] if settings.ingress_enabled and not settings.ingress_tls_secret else names

@@ -11,7 +11,7 @@ from pulumi_kubernetes.networking.v1 import Ingress
 
 from consul_cluster.agents.stateful_sets import AgentSpecs, annotated_revision
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.identity import REVISION_ANNOTATION
+from consul_cluster.basics.identity import REVISION_ANNOTATION
 
 
 @dataclass(frozen=True)

@@ -11,12 +11,12 @@ from typing import TypeVar
 
 import pulumi
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import WARNING_SECONDS, Contribution
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings, Problem
 
 # How long to wait for an answer if the update needs new volumes or APIs.

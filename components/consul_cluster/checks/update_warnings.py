@@ -5,13 +5,13 @@ from datetime import datetime, timedelta
 
 import pulumi
 
+from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.identity import PROJECT
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.merged_config import unequal_limits
-from consul_cluster.consul_versions import unmaintained_warning
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import provider_without_upsert
-from consul_cluster.identity import PROJECT
-from consul_cluster.naming import Naming
 from consul_cluster.settings import CoreSettings
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas
 

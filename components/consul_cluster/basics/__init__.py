@@ -1,0 +1,1 @@
+"""Names, labels, versions and arithmetic that every part uses. They need neither the settings nor Pulumi."""

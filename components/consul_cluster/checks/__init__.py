@@ -1,0 +1,1 @@
+"""What is asked, refused and warned about before the first resource is registered."""
