@@ -20,7 +20,6 @@ from consul_cluster.addons.catalog.annotation_rules import (
 from consul_cluster.addons.catalog.cel import Part, constant, variable
 from consul_cluster.addons.catalog.containers import DESCRIPTION
 from consul_cluster.addons.catalog.json_patches import extend, fitted, in_order, manifest, mutation, path_of
-from consul_cluster.addons.catalog.mesh_patches import MESH_ADDITIONS, MESH_UPDATES, mesh_patches
 from consul_cluster.addons.catalog.mesh_rules import mesh_variables
 from consul_cluster.addons.catalog.service_rules import CHANGES_INSTANCES, service_variables
 from consul_cluster.addons.catalog.sidecar import Sidecar
@@ -36,44 +35,27 @@ _WORKLOADS = [
     _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
 ]
 
-_JOINS_MESH = joins_mesh(OWN_ANNOTATIONS)
+JOINS_MESH = joins_mesh(OWN_ANNOTATIONS)
 
-_ADDITIONS = ("addSidecars", "addVolumes", "delayStop")
+SIDECAR_ADDITIONS = ("addSidecars", "addVolumes", "delayStop")
 
 
 def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:
     """Return the spec of the policy that adds the sidecar after a pod's init containers, unless it joins the mesh."""
     wanted = f"""
         object.metadata.?annotations[?'{PORT}'].hasValue()
-        && !({_JOINS_MESH}
+        && !({JOINS_MESH}
           && request.namespace in {[*mesh_namespaces]})
         """
     variables = [
-        *_sidecar_patches(sidecar, at_start=False),
+        *sidecar_patches(sidecar, at_start=False),
         in_order("updates", ["describe"]),
-        in_order("additions", _ADDITIONS),
+        in_order("additions", SIDECAR_ADDITIONS),
     ]
-    return _mutating_spec(namespaces, wanted, variables)
+    return mutating_spec(namespaces, wanted, variables)
 
 
-def mesh_spec(
-    namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str
-) -> dict[str, Any]:
-    """Return the spec of the policy that adds the mesh's sidecars before a pod's init containers, which may use them.
-
-    A pod gets the `annotations` unless it has one of them.
-    """
-    variables = [
-        *mesh_variables(cluster_domain),
-        *_sidecar_patches(sidecar, at_start=True),
-        *mesh_patches(sidecar, annotations, cluster_domain),
-        in_order("updates", ["describe", *MESH_UPDATES]),
-        in_order("additions", [*_ADDITIONS, *MESH_ADDITIONS]),
-    ]
-    return _mutating_spec(namespaces, _JOINS_MESH, variables)
-
-
-def _mutating_spec(namespaces: Sequence[str], wanted: str, variables: Sequence[Part]) -> dict[str, Any]:
+def mutating_spec(namespaces: Sequence[str], wanted: str, variables: Sequence[Part]) -> dict[str, Any]:
     """Return the spec of a policy that applies the patches of the variables `updates` and `additions`.
 
     It must work with any value, because it runs before the checks.
@@ -94,7 +76,7 @@ def _mutating_spec(namespaces: Sequence[str], wanted: str, variables: Sequence[P
     }
 
 
-def _sidecar_patches(sidecar: Sidecar, *, at_start: bool) -> Iterator[Part]:
+def sidecar_patches(sidecar: Sidecar, *, at_start: bool) -> Iterator[Part]:
     """Yield the variables that both mutating policies have. `at_start` is the sidecars' place among init containers."""
     yield from DESCRIPTION
     yield variable("describe", f"[{{'{path_of('annotations', CONTAINERS)}': dyn(variables.description)}}]")

@@ -22,7 +22,11 @@ def annotation_inquiry(
     # Pods in other namespaces can log in only for a name that a setting lists.
     namespaces = settings.login_namespaces if wanted else ()
     questions = [Question(_search, (namespace,), WARNING_SECONDS) for namespace in namespaces]
-    return Inquiry(questions, lambda answers: judge(_merged(answers, wanted)))
+
+    def judge_all(answers: Sequence[set[str] | KubectlError]) -> Iterable[str]:
+        return judge(_merged(answers, wanted))
+
+    return Inquiry(questions, judge_all)
 
 
 def annotated_services(objects: Iterable[Mapping[str, Any]]) -> set[str]:

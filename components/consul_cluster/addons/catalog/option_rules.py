@@ -8,8 +8,14 @@ from textwrap import dedent
 
 from consul_cluster.addons.catalog.annotation_rules import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT_NUMBER, TRANSPARENT
 from consul_cluster.addons.catalog.cel import Part, distinct, matches, refusal, rule, variable
-from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, REDIRECT, STATUS_PORT
-from consul_cluster.addons.mesh.redirect import SIDECAR_GROUP
+from consul_cluster.addons.mesh.names import (
+    MESH_PORT,
+    OPEN_PORT_NAMES,
+    OUTBOUND_PORT,
+    REDIRECT,
+    SIDECAR_GROUP,
+    STATUS_PORT,
+)
 from consul_cluster.settings import Resources
 
 _ANNOTATIONS = "variables.annotations"

@@ -9,13 +9,7 @@ import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap
 
 from consul_cluster.addons.base import AddOnCluster
-from consul_cluster.addons.catalog.admission import (
-    mesh_spec,
-    registering_spec,
-    service_spec,
-    validating_spec,
-    workload_patch,
-)
+from consul_cluster.addons.catalog.admission import registering_spec, service_spec, validating_spec, workload_patch
 from consul_cluster.addons.catalog.annotation_rules import errors, warnings
 from consul_cluster.addons.catalog.mesh_rules import mesh_errors, mesh_warnings
 from consul_cluster.addons.catalog.name_owners import name_owners
@@ -55,10 +49,10 @@ _IN_EFFECT_SECONDS = 3
 
 
 class MeshPods(NamedTuple):
-    """What a pod in the mesh gets: sidecars, annotations, and more keys of the ConfigMap that its sidecar reads."""
+    """What a pod in the mesh gets: sidecars, the spec of the policy that adds them, and more keys of the ConfigMap."""
 
     sidecar: Sidecar
-    annotations: dict[str, str]
+    policy: dict[str, Any]
     config: Mapping[str, pulumi.Input[str]]
 
 
@@ -102,7 +96,7 @@ def create_registration(
     last = _until_in_effect(naming.of(REGISTRATION), after_health)
     mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
     if mesh:
-        _create_policy(cluster, "mesh", mesh_spec(in_mesh, mesh.sidecar, mesh.annotations, domain), None, last)
+        _create_policy(cluster, "mesh", mesh.policy, None, last)
     if pulumi.runtime.is_dry_run():
         known = pulumi.Output.all(mutating, denying, role)
         known.apply(lambda metadata: _check_api(settings, MUTATING_POLICIES, *metadata))

@@ -14,6 +14,7 @@ from consul_cluster.addons.mesh.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
 from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service, scrape_annotations
+from consul_cluster.addons.mesh.mesh_patches import mesh_spec
 from consul_cluster.addons.mesh.mesh_sync import create_mesh_sync
 from consul_cluster.addons.mesh.names import (
     ENVOY_REFUSALS,
@@ -92,7 +93,9 @@ class Mesh(AddOn):
         steps.done(*create_mesh(cluster, core.opts))
         steps.done(create_mesh_sync(cluster, core.services, core.files, core.acl, steps.next()))
         config = {"servers": xds.spec.cluster_ip.apply(str), "datacenter": settings.datacenter}
-        pods = MeshPods(cluster_mesh_sidecar(cluster), scrape_annotations(settings), config)
+        sidecar = cluster_mesh_sidecar(cluster)
+        policy = mesh_spec(settings.mesh_namespaces, sidecar, scrape_annotations(settings), settings.cluster_domain)
+        pods = MeshPods(sidecar, policy, config)
         create_registration(cluster, core.authority, core.services, pods, core.opts, steps.next())
 
 

@@ -41,3 +41,6 @@ XDS = "xds"
 
 NODE_PREFIX = "mesh-"
 """The names of the nodes with the mesh's instances have the cluster's name, this, and a Kubernetes node's name."""
+
+SIDECAR_GROUP = 20100
+"""The group whose connections are not redirected. A user would not do: on OpenShift, all containers share one."""

@@ -5,11 +5,8 @@ from typing import Any
 
 from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh import SCRIPTS
-from consul_cluster.addons.mesh.names import OUTBOUND_PORT, REDIRECT
+from consul_cluster.addons.mesh.names import OUTBOUND_PORT, REDIRECT, SIDECAR_GROUP
 from consul_cluster.kubernetes.scripts import shell
-
-SIDECAR_GROUP = 20100
-"""The group whose connections are not redirected. A user would not do: on OpenShift, all containers share one."""
 
 _PRIVILEGES = {"run_as_non_root": False, "run_as_user": 0, "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]}}
 

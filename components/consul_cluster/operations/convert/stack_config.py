@@ -7,6 +7,7 @@ from textwrap import indent
 from consul_cluster.addons.config_entries.stack_entries import unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import unusable_gateways
 from consul_cluster.addons.helm_values import counterpart
+from consul_cluster.addons.mesh.mesh_agents import closed_routes
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT, PROJECT
 from consul_cluster.basics.naming import Naming
@@ -79,4 +80,8 @@ def problems_with(config: Tree) -> list[Problem]:
     except SettingsError as error:
         return error.problems
     naming = Naming(AGENT, settings.namespace)
-    return [*refused_configs(naming, settings), *unusable_entries(naming, settings), *unusable_gateways(settings)]
+    return [
+        *refused_configs(naming, settings, closed_routes(settings)),
+        *unusable_entries(naming, settings),
+        *unusable_gateways(settings),
+    ]

@@ -1,24 +1,26 @@
-"""The variables with what a pod in the mesh gets, besides the sidecars. Pure.
+"""The admission policy that adds the mesh's sidecars to a pod, and what its annotations ask for. Pure.
 
-They use the variables of annotation_rules.py, and must work with any value, because they run before the checks.
+Its variables use those of ../catalog/annotation_rules.py, and must work with any value, because they run before the checks.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
+from consul_cluster.addons.catalog.admission import JOINS_MESH, SIDECAR_ADDITIONS, mutating_spec, sidecar_patches
 from consul_cluster.addons.catalog.annotation_rules import PORT_NUMBER
 from consul_cluster.addons.catalog.cel import Part, constant, matches, variable
-from consul_cluster.addons.catalog.json_patches import extend, fitted, manifest, path_of
+from consul_cluster.addons.catalog.json_patches import extend, fitted, in_order, manifest, path_of
+from consul_cluster.addons.catalog.mesh_rules import mesh_variables
 from consul_cluster.addons.catalog.sidecar import Sidecar
-from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL
-from consul_cluster.addons.mesh.redirect import SIDECAR_GROUP, with_redirect
+from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL, SIDECAR_GROUP
+from consul_cluster.addons.mesh.redirect import with_redirect
 from consul_cluster.addons.mesh.settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
 from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 
-MESH_UPDATES = ("createLabels", "labelPorts")
+_UPDATES = ("createLabels", "labelPorts")
 """The variables with patches for each pod in the mesh, also for one that has its sidecars already."""
 
-MESH_ADDITIONS = (
+_ADDITIONS = (
     "labelMesh",
     "annotateMetrics",
     "addHostAliases",
@@ -40,8 +42,25 @@ _ENVOY = "/spec/initContainers/1"
 _READY_AFTER_PROBES = 4
 
 
-def mesh_patches(sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str) -> Iterator[Part]:
-    """Yield the variables of MESH_UPDATES and MESH_ADDITIONS, each after those that it uses."""
+def mesh_spec(
+    namespaces: Sequence[str], sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str
+) -> dict[str, Any]:
+    """Return the spec of the policy that adds the mesh's sidecars before a pod's init containers, which may use them.
+
+    A pod gets the `annotations` unless it has one of them.
+    """
+    variables = [
+        *mesh_variables(cluster_domain),
+        *sidecar_patches(sidecar, at_start=True),
+        *_patches(sidecar, annotations, cluster_domain),
+        in_order("updates", ["describe", *_UPDATES]),
+        in_order("additions", [*SIDECAR_ADDITIONS, *_ADDITIONS]),
+    ]
+    return mutating_spec(namespaces, JOINS_MESH, variables)
+
+
+def _patches(sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str) -> Iterator[Part]:
+    """Yield the variables of _UPDATES and _ADDITIONS, each after those that it uses."""
     yield from _metadata(annotations)
     yield from _usual_names(cluster_domain)
     # In a rollout, a sidecar of an earlier version closes its instance as soon as its pod stops.
