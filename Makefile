@@ -86,10 +86,11 @@ programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/how-to/programs with t
 	@$(RUN_AREAS) programs
 
 .PHONY: lint
-lint: $(INSTALLED_FOR_TESTS) ## Check style, types and generated files
+lint: $(INSTALLED_FOR_TESTS) ## Check style, types, imports and generated files
 	$(VENV)/ruff check
 	$(VENV)/ruff format --check
 	$(VENV)/pyright
+	$(VENV)/lint-imports --no-logo
 	$(VENV)/python -m tools.reference --check
 
 .PHONY: docs

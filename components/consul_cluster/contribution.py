@@ -21,9 +21,11 @@ STEP_FILES_DIR = f"{ACL_DIR}/policies"
 class AclStep(NamedTuple):
     """A program that the ACL Job runs after it has created the tokens, with the management token.
 
-    It must be idempotent. Its `files` are in the folder STEP_FILES_DIR, except empty ones.
+    It must be idempotent, try for $STEP_TIMEOUT seconds, and exit with $REFUSED if another attempt would not help. Its
+    `files` are in the folder STEP_FILES_DIR, except empty ones.
     """
 
+    add_on: str
     program: Path
     environment: Mapping[str, str]
     files: Mapping[str, str] = {}
@@ -73,11 +75,15 @@ class Contribution:
 
     tokens: Sequence[Token] = ()
     acl_steps: Sequence[AclStep] = ()
+    used: Sequence[str] = ()
+    """The names of the add-ons that keep data in Consul, or once did. Later updates find them in `used_add_ons`."""
     agent_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """Stanzas for all agents, also for those outside Kubernetes."""
     server_defaults: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """Stanzas for the servers, in which `serverConfig` may set other values."""
     agent_annotations: Mapping[str, str] = field(default_factory=dict[str, str])
+    agent_hooks: Mapping[str, Path] = field(default_factory=dict[str, Path])
+    """Programs for the agents' containers, by `client-start.ADD_ON` or `server-stop.ADD_ON`. They restart no agent."""
 
     alerts: Sequence[Mapping[str, Any]] = ()
     """Prometheus' alerting rules."""

@@ -21,6 +21,7 @@ from consul_cluster.agents.token_secrets import Acl, create_acl, declared_access
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
 from consul_cluster.changes.update import Update
+from consul_cluster.changes.used_add_ons import USED_ADD_ONS
 from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.failures import Failure
@@ -131,7 +132,8 @@ def guard(
     keys = create_keys(name, settings, given, update, steps.next())
     tokens = all_tokens(Naming(name, settings.namespace), settings, added.tokens)
     accessors = declared_accessors(tokens, keys)
-    steps.done(create_guard(name, update, added.record, keys.fingerprints, accessors, steps.next()))
+    recorded = {**added.record, USED_ADD_ONS: [*added.used]}
+    steps.done(create_guard(name, update, recorded, keys.fingerprints, accessors, steps.next()))
     return Credentials(keys, given, tokens, accessors.apply(update.revoked))
 
 
@@ -176,16 +178,11 @@ def prepare(
 
     They also answer the Jobs of add-ons, which `others` creates.
     """
-    cluster, prepares = base.cluster, base.cluster.update.prepares
-    watched = checked.failure.watched
-    acl_jobs = (
-        create_acl_job(cluster, base.files, base.acl, base.added.acl_steps, checked.job, [], watched(checked.opts))
-        if prepares
-        else []
-    )
+    cluster = base.cluster
+    acl_jobs = _run_acl_job(base, base.files, checked, after=[]) if cluster.update.prepares else []
     steps.done(*fill_tokens(cluster, base.acl, [checked.job, *acl_jobs], base.opts))
     saved = others(steps.next())
-    start_files = create_start_files(cluster, base.services, base.keys, checked.opts)
+    start_files = create_start_files(cluster, base.services, base.keys, base.added.agent_hooks, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
     runs = cluster.update.healthy and cluster.update.running_servers
     guarded = checked.guard.config(base.opts) if runs else base.opts
@@ -200,13 +197,16 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
     servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
     steps.done(servers)
-    acl_jobs = prepared.acl_jobs or create_acl_job(
-        cluster, files, base.acl, base.added.acl_steps, checked.job, [servers], watched(checked.opts)
-    )
+    acl_jobs = prepared.acl_jobs or _run_acl_job(base, files, checked, after=[servers])
     clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
     evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)
     return Agents(servers, files, expected, acl_jobs, evidence)
+
+
+def _run_acl_job(base: Foundation, files: AgentFiles, checked: Checked, after: Sequence[StatefulSet]) -> list[Job]:
+    opts = checked.failure.watched(checked.opts)
+    return create_acl_job(base.cluster, files, base.acl, base.added, checked.job, after, opts)
 
 
 def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash:

@@ -12,10 +12,10 @@ import pytest
 import yaml
 from cryptography import x509
 
-from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
+from tests.support.add_ons import alerts_of
 from tests.support.consul import Consul
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
@@ -195,7 +195,7 @@ def test_every_metric_of_an_alert_or_a_panel_exists(stack: Stack, scraper: Scrap
     (rules,) = monitored.objects("prometheusrule")
     settings = Settings.model_validate_json(json.dumps(E2E_DEVELOPMENT))
     ca = x509.load_pem_x509_certificate(stack.outputs()["caCertificate"].encode())
-    assert rules["spec"]["groups"] == [alert_rules(naming, settings, ca.not_valid_after_utc.isoformat())]
+    assert rules["spec"]["groups"] == [alerts_of(settings, ca.not_valid_after_utc.isoformat(), naming)]
     queries = [rule["expr"] for group in rules["spec"]["groups"] for rule in group["rules"]]
     queries += [target["expr"] for panel in dashboard_model(naming)["panels"] for target in panel["targets"]]
     used = {name for query in queries for name in re.findall(r"\b(?:consul|process)_\w+", query)}

@@ -12,11 +12,13 @@ import httpx
 import pytest
 
 from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.kubernetes.scripts import read_program, shell
+from tests.support.add_ons import added
 from tests.support.consul import wait_for
+from tests.support.graph import development
 from tests.support.image import image_command
 from tests.support.loopback_cluster import SERVERS, TOKEN, LoopbackCluster, loopback_cluster
-from tests.support.scripts import write_program
+from tests.support.scripts import install_hook, write_program
 
 
 @pytest.fixture(scope="module")
@@ -137,5 +139,7 @@ def test_after_a_crash_a_client_has_only_the_instances_without_a_sidecar(running
         httpx.put(url, json=body | instance, headers={"X-Consul-Token": TOKEN}, trust_env=False).raise_for_status()
     assert len(running.get("agent/services", client)) == 5
     running.kill(client)
+    for name, program in added(development(client_namespaces=["a"], register_pods=True)).agent_hooks.items():
+        install_hook(running.folder, name, read_program(program))
     running.start(client)
     assert {*wait_for("instances", lambda: running.get("agent/services", client))} == {"web-0", "own-0123abcd"}

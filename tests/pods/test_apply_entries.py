@@ -9,12 +9,13 @@ from typing import Any
 import pytest
 import yaml
 
+from consul_cluster.addons.config_entries import SCRIPTS
+from consul_cluster.addons.config_entries.add_on import entries_step
 from consul_cluster.addons.config_entries.names import KINDS
 from consul_cluster.addons.config_entries.stack_entries import entries_file
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
 from consul_cluster.basics.identity import MARK
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
-from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.parsed_settings import parse
@@ -62,7 +63,9 @@ class Agent(DevAgent):
         (self.folder / "entries").write_text(entries_file(settings))
         # In a pod, the temporary agent has the loopback for itself.
         own = {"ENTRIES": str(self.folder / "entries"), "TRIAL_IP": f"127.{randbelow(250) + 1}.{randbelow(250)}.200"}
-        return self.run(PROGRAM, entries_environment(settings) | own | {"ENTRIES_TIMEOUT": "5"})
+        return self.run(
+            PROGRAM, {**entries_step(settings).environment, **own, "STEP_TIMEOUT": "5", "REFUSED": str(STEP_REFUSED)}
+        )
 
     def applied(self, *entries: Entry, **others: Any) -> dict[str, Entry]:
         """Run the script, which must succeed, and return Consul's entries."""

@@ -11,13 +11,14 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.addons.peering import SCRIPTS
+from consul_cluster.addons.peering.add_on import peers_step
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import queries_file
 from consul_cluster.basics.identity import MARK
-from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import STEP_REFUSED, all_tokens
-from consul_cluster.jobs import SCRIPTS
+from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.kubernetes.scripts import read_program, shell
+from tests.support.add_ons import tokens_of
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.graph import development
@@ -39,7 +40,8 @@ def apply(agent: DevAgent, others: dict[str, Any] | None = None, **failover: lis
     (file := agent.folder / "queries").unlink(missing_ok=True)
     if failover:
         file.write_text(queries_file(settings))
-    return agent.run(APPLY, entries_environment(settings) | {"QUERIES": str(file)})
+    own = {"QUERIES": str(file), "STEP_TIMEOUT": "60", "REFUSED": str(STEP_REFUSED)}
+    return agent.run(APPLY, {**peers_step(settings).environment, **own})
 
 
 def queries(agent: DevAgent) -> dict[str, tuple[str, list[str]]]:
@@ -92,7 +94,7 @@ def test_a_cluster_without_peering_needs_nothing(tmp_path: Path) -> None:
 def watching(agent: DevAgent, seconds: int, heartbeat_seconds: int = 0) -> Generator[Path]:
     """Run the watch with its own token, and with a clock that is 20 times as fast. Yield its log."""
     settings = development(peers=PEERS, peer_silence_seconds=seconds, monitoring="operator", monitoring_namespace="m")
-    rules = all_tokens(Naming("consul", "consul"), settings)[PEER_WATCH].rules
+    rules = tokens_of(settings)[PEER_WATCH].rules
     agent.api.put("acl/policy", json={"Name": "watch", "Rules": rules}).raise_for_status()
     token = agent.api.put("acl/token", json={"Policies": [{"Name": "watch"}]}).json()["SecretID"]
     (file := agent.folder / "token").write_text(token)

@@ -4,7 +4,7 @@ import shutil
 
 import pytest
 
-from consul_cluster.jobs import SCRIPTS
+from consul_cluster.addons.snapshots import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.loopback_cluster import loopback_cluster
 from tools import toolchain

@@ -9,7 +9,7 @@ from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP
 from consul_cluster.addons.catalog.names import SYNC_GUARD
 from consul_cluster.addons.catalog.sync import sync_command, sync_environment
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
+from tests.support.add_ons import tokens_of
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent, in_background
 from tests.support.graph import development
@@ -22,7 +22,7 @@ SHARED = {"client_namespaces": ["shop", "bank"], "service_logins": ["shop/shared
 @pytest.fixture
 def agent(tmp_path):
     with dev_agent(tmp_path, telemetry={"prometheus_retention_time": "5m", "disable_hostname": True}) as agent:
-        rules = all_tokens(NAMING, development(external_services={"db": ["a.test:1"]}))["sync"].rules
+        rules = tokens_of(development(external_services={"db": ["a.test:1"]}))["sync"].rules
         agent.api.put("acl/policy", json={"Name": "sync", "Rules": rules})
         token = agent.api.put("acl/token", json={"Policies": [{"Name": "sync"}]}).json()["SecretID"]
         (tmp_path / "token").write_text(token)

@@ -5,11 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.basics.naming import Naming
 from consul_cluster.consul import agent_config
-from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.trust.keys import gossip_key
+from tests.support.add_ons import added, configs_of
 from tests.support.graph import development
 from tools import toolchain
 
@@ -25,14 +24,16 @@ def test_consul_accepts_the_configuration(tmp_path: Path, role: str) -> None:
         server_addresses=("10.0.8.1", "10.0.8.2", "10.0.8.3"),
         outside_agents={"vm-1": "10.0.9.5"},
     )
-    configs = agent_configs(Naming("consul", "consul"), settings)
+    configs = configs_of(settings)
     files = {
         "server": {
             agent_config.SERVER_FILE: configs[agent_config.SERVER_FILE],
             agent_config.BOOTSTRAP_FILE: agent_config.bootstrap_config(settings),
         },
         "client": {agent_config.CLIENT_FILE: configs[agent_config.CLIENT_FILE]},
-        "outside": {"agent.json": outside_config(settings, "vm-1", gossip_key("a"), "token")},
+        "outside": {
+            "agent.json": outside_config(settings, "vm-1", gossip_key("a"), "token", added(settings).agent_config)
+        },
     }[role]
     for name, config in files.items():
         (tmp_path / name).write_text(agent_config.render(config))

@@ -14,10 +14,10 @@ from typing import Any
 import pytest
 import yaml
 
-from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
+from tests.support.add_ons import alerts_of
 from tools import toolchain
 
 RECORDINGS = Path(__file__).parent / "recordings"
@@ -108,7 +108,7 @@ class Recording:
         self.series: list[dict[str, str]] = content["input_series"]
         (namespace,) = set(re.findall(r'namespace="([^"]+)"', str(self.series))) - {*MESH["mesh_namespaces"]}
         self.naming = Naming("consul", namespace)
-        self.rules = alert_rules(self.naming, Settings.model_validate(SETTINGS | settings), ca_expiry)
+        self.rules = alerts_of(Settings.model_validate(SETTINGS | settings), ca_expiry, self.naming)
 
     def check(self, folder: Path, **tests: list[dict[str, Any]]) -> None:
         """Run promtool's rule tests on the recorded series."""
@@ -140,7 +140,7 @@ def expected(labels: Mapping[str, str]) -> dict[str, Any]:
     ids=["three servers", "one server, no clients", "late renewal"],
 )
 def test_prometheus_accepts_the_rules(tmp_path: Path, settings: dict[str, Any]) -> None:
-    rules = alert_rules(Naming("consul", "consul"), Settings.model_validate(SETTINGS | settings), CA_EXPIRY)
+    rules = alerts_of(Settings.model_validate(SETTINGS | settings), CA_EXPIRY)
     (tmp_path / "rules.yaml").write_text(yaml.safe_dump({"groups": [rules]}))
     promtool("check", "rules", "--lint=all", "--lint-fatal", tmp_path / "rules.yaml")
 

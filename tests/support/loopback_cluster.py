@@ -112,6 +112,7 @@ class LoopbackCluster:
             "VOTER_FILE": str(own / "data/raft/voter"),
             "FORMED_FILE": str(self.folder / "formed"),
             "CONSUL_POD_REVISION": "1",
+            "CONSUL_HOOKS_DIR": str(self.folder / "hooks"),
         }
 
     def start(self, name: str) -> subprocess.Popen[bytes]:

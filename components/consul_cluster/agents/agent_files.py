@@ -7,6 +7,7 @@ gossip keys, which the health check changes in running agents, and the ConfigMap
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
+from pathlib import Path
 
 import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap, Secret, Service
@@ -18,6 +19,7 @@ from consul_cluster.engine.order import known_after
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map
+from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.network.services import Services
 from consul_cluster.settings import CoreSettings
 from consul_cluster.trust import cert_manager
@@ -125,9 +127,9 @@ def fill_secrets(
 
 
 def create_start_files(
-    cluster: Cluster, services: Services, keys: Keys, opts: pulumi.ResourceOptions
+    cluster: Cluster, services: Services, keys: Keys, hooks: Mapping[str, Path], opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
-    """Create the objects that agents read only when they start: the gossip keys, addresses, the number of servers.
+    """Create the objects that agents read when they start or stop: gossip keys, addresses, number of servers, `hooks`.
 
     They have fixed names: the pod templates then stay the same when the keys or the number of agents change, so no
     agent restarts. `opts` must make them depend on the pre-flight check: before it, a server that is to go still needs
@@ -146,6 +148,8 @@ def create_start_files(
             f"{name}.json": _client_file(name, services.by_client.get(name))
             for name in naming.client_pods(cluster.settings.client_replicas)
         }
+    if hooks:
+        data[naming.hooks] = {name: read_program(program) for name, program in hooks.items()}
     if services.load_balanced:
         # Pulumi deletes it after the rolling update in which the servers stop using it.
         data[naming.load_balanced_addresses] = {

@@ -94,6 +94,7 @@ _PORTS: dict[str, ContainerPortArgsDict] = {
 
 
 _ADDRESS_MOUNT: VolumeMountArgsDict = {"name": "addresses", "mount_path": agent_config.ADDRESS_DIR, "read_only": True}
+_HOOKS_MOUNT: VolumeMountArgsDict = {"name": "hooks", "mount_path": agent_config.HOOKS_DIR, "read_only": True}
 
 
 @dataclass(frozen=True)
@@ -102,6 +103,7 @@ class Role:
 
     `component` is SERVER or CLIENT. `service` is the name of the StatefulSet, of its Service and of its ServiceAccount.
     `addresses` is the ConfigMap with each agent's address; without it, an agent advertises that of its pod.
+    `hooks` is the ConfigMap with the programs of add-ons, which need not exist.
     `fields` are variables whose values are fields of the pod. `every_node` is whether a DaemonSet runs the pods.
     """
 
@@ -117,6 +119,7 @@ class Role:
     ports: dict[str, ContainerPortArgsDict]
     data: VolumeMountArgsDict
     addresses: str | None
+    hooks: str
     tls: VolumeArgsDict
     acl: Acl | None
     acl_file: str
@@ -209,6 +212,7 @@ def _container(settings: CoreSettings, role: Role) -> ContainerArgsDict:
             CONFIG_MOUNT,
             GOSSIP_MOUNT,
             TLS_MOUNT,
+            _HOOKS_MOUNT,
             *token_mounts(role.acl),
             *([_ADDRESS_MOUNT] if role.addresses else []),
             # Servers write a snapshot to /tmp before they send it.
@@ -241,6 +245,7 @@ def _volumes(files: AgentFiles, role: Role) -> list[VolumeArgsDict]:
         {"name": CONFIG_MOUNT["name"], "projected": {"sources": config, "default_mode": FILE_MODE}},
         gossip_volume(files.gossip_secret),
         role.tls,
+        {"name": _HOOKS_MOUNT["name"], "config_map": {"name": role.hooks, "optional": True}},
         *token_volumes(role.acl, role.component, *role.token_files),
         {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}},
         *([VolumeArgsDict(name=_ADDRESS_MOUNT["name"], config_map={"name": role.addresses})] if role.addresses else []),

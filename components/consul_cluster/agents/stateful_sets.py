@@ -60,8 +60,8 @@ _HUNG_GRACE_SECONDS = 30
 # Kubernetes creates this file anew with each container, https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/
 _TERMINATION_LOG = "/dev/termination-log"
 
-# A client that leaves takes its instances out of the catalog. Their sidecars look every second, and need a moment to
-# register with another client (catalog/README.md).
+# A client that leaves takes its instances out of the catalog. Their owners need a moment to notice it, and to
+# register with another client.
 _BEFORE_LEAVING: LifecycleArgsDict = {"pre_stop": {"exec_": {"command": ["sleep", "5"]}}}
 
 # The container's command passes SIGTERM on to the agent (start_server.sh).
@@ -130,6 +130,7 @@ def agent_specs(
         "CONSUL_HTTP_ADDR": agent_config.OWN_URL,
         "CONSUL_SERVERS_URL": agent_config.servers_url(naming),
         "CONSUL_CACERT": f"{agent_config.TLS_DIR}/{agent_config.CA_CERTIFICATE}",
+        "CONSUL_HOOKS_DIR": agent_config.HOOKS_DIR,
     }
     data: VolumeMountArgsDict = {"name": storage.name, "mount_path": agent_config.DATA_DIR}
     limits = (str(STOP_SECONDS), str(agent_config.election_seconds(settings)))
@@ -155,6 +156,7 @@ def agent_specs(
         ports={"rpc": {"container_port": agent_config.SERVER_RPC_PORT}},
         data={**data, "sub_path_expr": storage.sub_path} if storage.sub_path else data,
         addresses=naming.load_balanced_addresses if settings.server_addresses else naming.addresses,
+        hooks=naming.hooks,
         tls=tls_volume(files.server_secret, files.server_files),
         acl=acl,
         acl_file=agent_config.SERVER_ACL,
@@ -193,6 +195,7 @@ def agent_specs(
         ports={},
         data={"name": "data", "mount_path": agent_config.DATA_DIR},
         addresses=naming.client_addresses if settings.stable_clients else None,
+        hooks=naming.hooks,
         tls=tls_volume(files.client_secret, files.client_files),
         acl=acl,
         acl_file=agent_config.CLIENT_ACL,

@@ -73,7 +73,7 @@ def create_acl(
     management = seeds.apply(lambda known: _management_files(known, tokens[MANAGEMENT]))
     requests = seeds.apply(lambda known: _requests(known, tokens))
     policies: dict[str, pulumi.Input[str]] = {
-        f"{token.own_policy}.json": render({"Name": token.own_policy, "Rules": token.rules})
+        token.policy_file: render({"Name": token.own_policy, "Rules": token.rules})
         for token in tokens.values()
         if token.rules
     }

@@ -35,10 +35,8 @@ DAEMON_SET = "DaemonSet"
 HEALTH = "health"
 """The role of the health check, which has an ACL token like an agent."""
 
-
 LOGOUT = "logout"
 """The role of the CronJob that deletes the tokens of dead pods, which has an ACL token like an agent."""
-
 
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""

@@ -74,6 +74,11 @@ class Naming:
         return f"{self.addresses}-lb"
 
     @property
+    def hooks(self) -> str:
+        """Return the name of the ConfigMap with the programs that add-ons run in the agents' containers."""
+        return f"{self.name}-hooks"
+
+    @property
     def gossip(self) -> str:
         """Return the name of the Secret with the gossip keys, which an agent reads when its pod is new."""
         return f"{self.name}-gossip"

@@ -14,6 +14,7 @@ from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, 
 from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
 from consul_cluster.changes.refusals import refusals
 from consul_cluster.changes.stack_state import STASH_TYPE, advertised, objects_in, outputs_of, qualified_type
+from consul_cluster.changes.used_add_ons import UsedAddOns, used_add_ons
 from consul_cluster.engine.stack import State, is_connected
 from consul_cluster.settings import PROJECT, CoreSettings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
@@ -35,7 +36,7 @@ class Update:
     healthy: bool = False
     """Whether the health check has ever succeeded."""
     prepares: bool = False
-    """Whether running servers first create the tokens that agents get, or save a snapshot before an upgrade."""
+    """Whether running servers first create the tokens that agents get, or answer add-ons before an upgrade."""
     attempt: int = 1
     """The number of the attempt to create the cluster (changes.attempts)."""
     servers_so_far: int = 0
@@ -68,6 +69,8 @@ class Update:
     """The addresses that the last update told the agents to advertise, by the agent's name."""
     load_balanced: Mapping[str, str] = field(default_factory=dict[str, str])
     """The addresses of load balancers that servers may advertise, by the server's name."""
+    used_add_ons: UsedAddOns = field(default=UsedAddOns(), compare=False)
+    """The add-ons that earlier updates have turned on."""
     servers_uid: str = ""
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     running_servers: int = 0
@@ -185,6 +188,7 @@ def update_of(
         # An update creates this ConfigMap before servers move to the load balancers, and deletes it after all have
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
+        used_add_ons=used_add_ons(naming, before, state),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
@@ -219,7 +223,7 @@ def _assigned_class(naming: Naming, before: Mapping[str, Any], state: State) -> 
 def _prepares(settings: CoreSettings, confirmed: Mapping[str, Any]) -> bool:
     """Return whether the servers of a healthy cluster prepare this update, which must not change them before."""
     if settings.allow_degraded or (settings.acl_enabled and not confirmed["aclEnabled"]):
-        # The update brings servers back, or their ACLs. They can neither create tokens nor save a snapshot before.
+        # The update brings servers back, or their ACLs. They can answer no Job before.
         return False
     before, declared = generations(confirmed), settings.generations
     other_tokens = settings.acl_enabled and any(before[key] != declared[key] for key in TOKEN_SETTINGS)

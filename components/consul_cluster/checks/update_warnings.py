@@ -42,7 +42,7 @@ def provider_warnings(opts: pulumi.ResourceOptions) -> Iterator[str]:
     if version := result_of(provider_without_upsert(opts)):
         yield (
             f"pulumi-kubernetes {version} fails to create an object that exists. So pulumi up cannot continue an "
-            "interrupted update, use an existing namespace of meshNamespaces, or create a destroyed production stack "
+            "interrupted update, use an existing namespace for an add-on, or create a destroyed production stack "
             "again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
             "Provider, set its argument upsert_existing_objects"
         )

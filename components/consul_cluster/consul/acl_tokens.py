@@ -89,6 +89,11 @@ class Token:
         """Return the name of the token's own policy."""
         return _POLICY_PREFIX + self.name
 
+    @property
+    def policy_file(self) -> str:
+        """Return the key of that policy in the ACL Job's ConfigMap."""
+        return f"{self.own_policy}.json"
+
 
 MANAGEMENT = "management"
 DNS = "dns"

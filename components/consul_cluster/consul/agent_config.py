@@ -74,6 +74,7 @@ TLS_DIR = "/consul/tls"
 ACL_DIR = "/consul/acl"
 MANAGEMENT_DIR = "/consul/management"
 GOSSIP_DIR = "/consul/gossip"
+HOOKS_DIR = "/consul/hooks"
 
 # Keys of the Secrets, which are also file names in the pods.
 GOSSIP_KEY = "gossip-encryption-key"

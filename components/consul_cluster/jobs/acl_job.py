@@ -11,15 +11,17 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.changes.used_add_ons import USED_VARIABLE
 from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     INITIAL_MANAGEMENT,
     LOGIN_DESCRIPTION,
+    STEP_REFUSED,
     login_methods,
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.contribution import AclStep
+from consul_cluster.contribution import Contribution
 from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
@@ -32,12 +34,15 @@ from consul_cluster.trust.fingerprint import fingerprint
 # Servers with expired certificates answer no call, so wait until they have reloaded, and two minutes more.
 _MINUTES = RELOAD_MINUTES + 2
 
+# The servers have just accepted the ACLs, so only an election can delay a later step.
+_STEP_SECONDS = 60
+
 
 def create_acl_job(
     cluster: Cluster,
     files: AgentFiles,
     acl: Acl | None,
-    steps: Sequence[AclStep],
+    added: Contribution,
     preflight: Job,
     after: Sequence[pulumi.CustomResource],
     opts: pulumi.ResourceOptions,
@@ -48,7 +53,7 @@ def create_acl_job(
     """
     if acl is None:
         return []
-    settings = cluster.settings
+    settings, steps = cluster.settings, added.acl_steps
     environment: dict[str, pulumi.Input[str]] = {
         "ACL_DIR": ACL_DIR,
         "MANAGEMENT_DIR": MANAGEMENT_DIR,
@@ -62,6 +67,9 @@ def create_acl_job(
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.reserved_names]),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
+        USED_VARIABLE: " ".join(added.used),
+        "STEP_TIMEOUT": str(_STEP_SECONDS),
+        "REFUSED": str(STEP_REFUSED),
         **{name: value for step in steps for name, value in step.environment.items()},
     }
     secrets = {"tokens": acl.job}

@@ -59,6 +59,12 @@ wait_to_start() {
     wait $!
 }
 
+# `run_hooks EVENT`: run the programs that add-ons have for an event, one after the other. Their failures are ignored.
+run_hooks() {
+    local hook
+    for hook in "${CONSUL_HOOKS_DIR-}/$1".*; do [ ! -e "$hook" ] || { sh "$hook" & wait $!; }; done
+}
+
 # `pick JSON [OPTION…] FILTER`: run jq on a text.
 pick() {
     local text="$1"

@@ -12,9 +12,9 @@ from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.checks.live_cluster import read_live_cluster
-from consul_cluster.consul.merged_config import agent_configs, refused_configs
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.settings import SettingsError
+from tests.support.add_ons import added, config_problems, configs_of
 from tests.support.graph import development
 
 NAMING = Naming("consul", "consul")
@@ -31,7 +31,7 @@ def envoy(tag: str) -> str:
 
 
 def of_both_roles(settings: Settings, stanza: str) -> Any:
-    servers, clients = (config.get(stanza) for config in agent_configs(NAMING, settings).values())
+    servers, clients = (config.get(stanza) for config in configs_of(settings).values())
     assert servers == clients
     return servers
 
@@ -72,7 +72,7 @@ def test_all_agents_close_the_api_with_the_keys(changes: dict[str, Any], closed:
     settings = development(**changes, **outside)
     expected = {"block_endpoints": ["/v1/agent/connect/"]} if closed else None
     assert of_both_roles(settings, "http_config") == expected
-    assert outside_config(settings, "vm", "key", "token").get("http_config") == expected
+    assert outside_config(settings, "vm", "key", "token", added(settings).agent_config).get("http_config") == expected
 
 
 @pytest.mark.parametrize(
@@ -94,7 +94,7 @@ def test_a_version_gets_only_the_limits_that_it_knows(tag: str, size: str, grpc:
 def test_the_owner_may_set_these_limits_and_other_keys_of_the_api() -> None:
     own = {"limits": {"rpc_handshake_timeout": "2m"}, "http_config": {"read_timeout": "20m"}}
     settings = development(**MESH, server_config=own, client_config=own)
-    assert [*refused_configs(NAMING, settings)] == []
+    assert [*config_problems(settings)] == []
     assert of_both_roles(settings, "limits")["rpc_handshake_timeout"] == "2m"
     assert of_both_roles(settings, "http_config").keys() == {"read_timeout", "block_endpoints"}
 
@@ -132,8 +132,8 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
 
     async def upgrade_from(tag: str) -> tuple[list[Any], list[str]]:
         update = Update(confirmed={"image": consul(tag)})
-        live = read_live_cluster(NAMING, settings, update, pulumi.ResourceOptions())
-        return [*outdated_envoys(settings, update, live.old_envoys)], [*live_warnings(settings, live)]
+        live = read_live_cluster(NAMING, settings, update, added(settings, update), pulumi.ResourceOptions())
+        return [*live.problems], [*live.warnings]
 
     assert asyncio.run(upgrade_from("2.1.0")) == ([], [])
     (problem,), warnings = asyncio.run(upgrade_from("1.22.7"))

@@ -7,11 +7,10 @@ import pulumi
 import pytest
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
-from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import record
-from consul_cluster.consul.acl_tokens import all_tokens
 from consul_cluster.settings import SettingsError
 from consul_cluster.trust.keys import gossip_key
+from tests.support.add_ons import tokens_of
 from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, production, stash
 
 
@@ -98,7 +97,7 @@ def test_the_secret_has_the_walkthroughs_four_keys() -> None:
 @pytest.mark.parametrize("stateful_set", ["consul", "consul-client"])
 def test_no_secret_is_in_a_pod_spec(stateful_set: str) -> None:
     text = json.dumps(declare(production()).of_kind("StatefulSet")[stateful_set])
-    tokens = [token.secret_id(PASSWORD) for token in all_tokens(Naming("consul", "consul"), production()).values()]
+    tokens = [token.secret_id(PASSWORD) for token in tokens_of(production()).values()]
     for secret in (PASSWORD, gossip_key(PASSWORD), "PRIVATE KEY", *tokens):
         assert secret not in text
 
@@ -188,7 +187,7 @@ def test_keys_are_protected_while_they_are_in_use_before_and_after_an_update() -
 
 def test_the_first_of_several_tokens_of_a_service_is_the_output() -> None:
     settings = production(service_tokens=("web/2", "web", "api"))
-    tokens = all_tokens(Naming("consul", "consul"), settings)
+    tokens = tokens_of(settings)
     outputs = declare(settings).outputs["serviceTokens"]
     assert outputs == {
         "web": tokens["service-web/2"].secret_id(PASSWORD),
@@ -268,7 +267,7 @@ def test_outputs_are_the_documented_ones() -> None:
     assert outputs["dnsAddress"] == "10.0.0.10:53"
     assert outputs["serverHosts"] == [f"consul-{ordinal}.consul.consul.svc" for ordinal in range(3)]
     assert outputs["clientHosts"] == [f"consul-client-{ordinal}.consul-client.consul.svc" for ordinal in range(3)]
-    tokens = all_tokens(Naming("consul", "consul"), development())
+    tokens = tokens_of(development())
     assert outputs["managementToken"] == tokens["management"].secret_id(PASSWORD)
 
 

@@ -90,6 +90,7 @@ KINDS = {
 
 # The keys whose long values are programs, CEL expressions or generated JSON.
 _CODE = {"command", "expression", "messageExpression", "patch", "mesh-patch", "consul-consul-dashboard.json"}
+_CODE |= {"client-start.catalog", "server-stop.mesh"}
 _LONGEST_CODE = 120
 
 

@@ -30,6 +30,8 @@ from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, Conne
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT
 
+_NAME = "catalog"
+
 
 class Catalog(AddOn):
     """The sidecar that registers pods, the sync that registers Services, and the admission policies of both."""
@@ -41,20 +43,26 @@ class Catalog(AddOn):
             VALIDATING_POLICIES: settings.register_services and settings.validate_services,
         }
         external = external_names(name_owners(settings.service_logins, settings.external_services))
+        token = _sync_token(naming, settings)
+        used = settings.syncs or update.used_add_ons.has(_NAME, token.policy_file)
         always = Contribution(
             apis=[api for api, needed in needs.items() if needed],
             inquiries=[annotation_inquiry(settings, {*external}, partial(_taken_names, external))],
             # registerPods implies Kubernetes 1.36.
             prefers_same_node=settings.register_pods,
+            used=[_NAME] if used else [],
+            agent_hooks={f"client-start.{_NAME}": SCRIPTS / "before_client.sh"} if settings.has_sidecars else {},
         )
         if not settings.syncs:
             environment = {"SYNC_NODE": naming.of(SYNC), "SYNC_GUARD": SYNC_GUARD}
-            return replace(always, acl_steps=[AclStep(SCRIPTS / "remove_synced.sh", environment)])
+            return replace(
+                always, acl_steps=[AclStep(_NAME, SCRIPTS / "remove_synced.sh", environment)] if used else []
+            )
         return replace(
             always,
             workloads=[naming.of(SYNC)],
             connections=[*_sync_connections(naming, settings)],
-            tokens=[_sync_token(naming, settings)],
+            tokens=[token],
             alerts=[_merged_name_alert(naming)],
         )
 

@@ -69,7 +69,7 @@ def create_registration(
     A preview raises RunError if Kubernetes has no such policies.
     """
     naming, settings = cluster.naming, cluster.settings
-    if not settings.register_pods and not settings.service_logins:
+    if not settings.has_sidecars:
         return
     sidecar = registration_sidecar(
         namespace=naming.namespace,

@@ -117,6 +117,11 @@ class CatalogSettings(CoreSettings):
         return [*super().reserved_names, *self.external_services]
 
     @property
+    def has_sidecars(self) -> bool:
+        """Return whether pods may have the sidecar: from the admission policy, or from their owner."""
+        return self.register_pods or bool(self.service_logins)
+
+    @property
     def syncs(self) -> bool:
         """Return whether the sync registers Services or external services."""
         return self.register_services or bool(self.external_services)

@@ -3,29 +3,35 @@
 from consul_cluster.addons.base import AddOn
 from consul_cluster.addons.config_entries import SCRIPTS
 from consul_cluster.addons.config_entries.intention_warnings import intention_inquiry
-from consul_cluster.addons.config_entries.stack_entries import ENTRIES_FILE, entries_file, unusable_entries
+from consul_cluster.addons.config_entries.stack_entries import (
+    ENTRIES_FILE,
+    entries_file,
+    stack_entries,
+    unusable_entries,
+)
 from consul_cluster.addons.gateways.gateway_entries import known_kinds
 from consul_cluster.addons.team_rules.team_services import team_environment
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import MARK_TEXT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
 
-# The servers have just accepted the ACLs, so only an election can delay the config entries.
-_ENTRIES_SECONDS = 60
+_NAME = "config_entries"
 
 
 class ConfigEntries(AddOn):
     """The config entries that follow from the settings, also from those of the gateways and of peers."""
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
-        """Return the step that writes the entries, and what may be wrong with them."""
+        """Return the step that writes the entries and deletes earlier ones, and what may be wrong with them."""
+        writes = bool(stack_entries(settings)) or settings.team_rules
+        used = writes or update.used_add_ons.has(_NAME, ENTRIES_FILE, "TEAM_SERVICES")
         return Contribution(
             problems=[*unusable_entries(naming, settings)],
             inquiries=[intention_inquiry(settings)],
-            acl_steps=[entries_step(settings, update.confirmed.get("image", ""))],
+            acl_steps=[entries_step(settings, update.confirmed.get("image", ""))] if used else [],
+            used=[_NAME] if used else [],
         )
 
 
@@ -36,9 +42,7 @@ def entries_step(settings: Settings, running_image: str = "") -> AclStep:
         "ENTRY_KINDS": ",".join(known_kinds(settings.image, running_image)),
         "ENTRY_MARK": MARK_TEXT,
         **team_environment(settings),
-        "ENTRIES_TIMEOUT": str(_ENTRIES_SECONDS),
-        "REFUSED": str(STEP_REFUSED),
         "DATACENTER": settings.datacenter,
         "TRIAL_IP": "127.0.0.1",
     }
-    return AclStep(SCRIPTS / "apply_entries.sh", environment, {ENTRIES_FILE: entries_file(settings)})
+    return AclStep(_NAME, SCRIPTS / "apply_entries.sh", environment, {ENTRIES_FILE: entries_file(settings)})

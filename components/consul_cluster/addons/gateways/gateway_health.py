@@ -1,4 +1,4 @@
-"""How a gateway's Envoy knows that it serves: README.md beside this file, Gateways. Pure."""
+"""How a gateway's Envoy knows that it serves: README.md beside this file. Pure."""
 
 from collections.abc import Iterator
 from itertools import chain

@@ -49,6 +49,8 @@ from consul_cluster.kubernetes.connections import (
 from consul_cluster.phases import HealthyCore
 from consul_cluster.settings import PROJECT
 
+_NAME = "mesh"
+
 # The key of the record with `meshNamespaces`.
 _NAMESPACES = "meshNamespaces"
 
@@ -58,14 +60,19 @@ class Mesh(AddOn):
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return what a mesh needs. Without one, `connectNativeApi` still applies, and an earlier mesh is removed."""
+        token = _sync_token(naming, settings)
+        used = bool(settings.mesh_namespaces) or update.used_add_ons.has(_NAME, token.policy_file)
+        has_envoys = settings.mesh_namespaces or settings.chart_namespace
         always = Contribution(
             warnings=[*open_routes_warnings(settings), *_left_namespaces(settings, update)],
+            used=[_NAME] if used else [],
+            agent_hooks={f"server-stop.{_NAME}": SCRIPTS / "serve_envoys.sh"} if has_envoys else {},
             agent_config=closed_routes(settings),
             # Envoy's bootstrap has the values of these JSON texts, not the texts.
             secrets=[asdict(settings.tracing)] if "configEntries" in settings.secrets else [],
         )
         if not settings.mesh_namespaces:
-            return replace(always, acl_steps=[AclStep(SCRIPTS / "remove_mesh.sh", {})])
+            return replace(always, acl_steps=[AclStep(_NAME, SCRIPTS / "remove_mesh.sh", {})] if used else [])
         return replace(
             always,
             warnings=[*always.warnings, *_ignored_keys(settings)],
@@ -73,7 +80,7 @@ class Mesh(AddOn):
             workloads=[naming.of(MESH_SYNC), *([naming.of(TRACING)] if settings.tracing else [])],
             connections=[*_connections(naming, settings)],
             services=[naming.of(XDS)],
-            tokens=[_sync_token(naming, settings)],
+            tokens=[token],
             server_defaults=server_defaults(settings),
             alerts=[_refusal_alert(naming, settings)],
             record={_NAMESPACES: [*settings.mesh_namespaces]},

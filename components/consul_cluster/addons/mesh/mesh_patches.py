@@ -1,6 +1,6 @@
 """The admission policy that adds the mesh's sidecars to a pod, and what its annotations ask for. Pure.
 
-Its variables use those of ../catalog/annotation_rules.py, and must work with any value, because they run before the checks.
+Its variables use those of ../catalog/annotation_rules.py. They run before the checks, so they must work with any value.
 """
 
 from collections.abc import Iterator, Sequence

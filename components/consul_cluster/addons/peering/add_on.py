@@ -10,7 +10,7 @@ from consul_cluster.addons.peering.names import PEER_WATCH
 from consul_cluster.addons.peering.peer_watch import create_peer_watch
 from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries_file
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, NAME_LABEL, SERVER
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, MARK_TEXT, NAME_LABEL, SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, Token
@@ -28,15 +28,20 @@ from consul_cluster.kubernetes.connections import (
 )
 from consul_cluster.phases import HealthyCore
 
+_NAME = "peering"
+
 
 class Peering(AddOn):
     """The connections to peers, the queries for failover, and the pod that looks for silent peers."""
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return what peers need, and the step that ends the peerings which are no longer declared."""
+        if not settings.peers and not update.used_add_ons.has(_NAME, "PEERS"):
+            return Contribution()
         return Contribution(
+            used=[_NAME],
             workloads=[naming.of(PEER_WATCH)] if settings.watches_peers else [],
-            connections=[*_connections(naming, settings)] if settings.peers else [],
+            connections=[*_connections(naming, settings)],
             exposes_grpc=bool(settings.peers),
             tokens=[_watch_token(settings)] if settings.watches_peers else [],
             acl_steps=[peers_step(settings)],
@@ -52,10 +57,11 @@ def peers_step(settings: Settings) -> AclStep:
     """Return the step of the ACL Job that ends peerings, and writes the queries."""
     environment = {
         "QUERIES": f"{STEP_FILES_DIR}/{QUERIES_FILE}",
+        "ENTRY_MARK": MARK_TEXT,
         "PEERING": "off" if settings.switches_off("peering") else "on",
         "PEERS": " ".join(settings.peers),
     }
-    return AclStep(SCRIPTS / "apply_peers.sh", environment, {QUERIES_FILE: queries_file(settings)})
+    return AclStep(_NAME, SCRIPTS / "apply_peers.sh", environment, {QUERIES_FILE: queries_file(settings)})
 
 
 def _watch_token(settings: Settings) -> Token:

@@ -2,9 +2,9 @@
 # first call, for its certificate (auto_encrypt), then succeeds. Reasons: agents/README.md, Start and Restart.
 #   CONSUL_SERVERS_URL  the servers that know a leader
 #   JOIN_URL  makes the agent join the servers
-#   POD_NAME  the client's name in the catalog
-#   KEYRING, AGENT_KEYRING  the gossip keys; the latter is in the agent's data directory
+#   KEYRING, AGENT_KEYRING  the gossip keys
 #   CONSUL_RESOLV_CONF  the file with the recursors, unless the configuration has them
+#   CONSUL_HOOKS_DIR  the programs of add-ons
 #   $@  the agent's arguments
 set -u
 . library.sh
@@ -25,37 +25,9 @@ stay_joined() {
     done
 }
 
-# Print how many services the catalog has from sidecars at this client; nothing if no server answers.
-sidecars_services() {
-    request "$CONSUL_SERVERS_URL/v1/catalog/node-services/$POD_NAME" --max-time 3 | jq '[.Services[]? | select(.Meta["pod-name"])] | length'
-}
-
-# A new agent deletes what the catalog has for its node. Sidecars delete their instances there once another client has them. Wait longer
-# for more of them, but not so long that gossip finds this client dead, after 30 s.
-wait_for_sidecars() {
-    local count=0 found seconds deadline=''
-    while found=$(sidecars_services); count=${found:-$count}; [ "$count" -gt 0 ]; do
-        if [ -z "$deadline" ]; then
-            seconds=$((count < 11 ? count + 4 : 15)) deadline=$(($(now) + seconds))
-            echo "Waiting up to $seconds s until the sidecars have moved $count services to other clients."
-        fi
-        [ "$(now)" -lt "$deadline" ] || return
-        sleep 0.5
-    done
-}
-
-# After a crash, the agent would register the sidecars' instances again, with critical checks. Of two instances with one address,
-# Envoy uses only the first, so callers would lose the healthy one at another client. Only sidecars of earlier versions have proxies here.
-forget_sidecars() {
-    jq --raw-output '.Service | (.Meta["pod-name"] // empty) as $pod
-        | select(.ID | ltrimstr($pod) | test("^-[0-9a-f]{8}(-sidecar-proxy)?$")) | input_filename' \
-        "${AGENT_KEYRING%/serf/*}"/services/[0-9a-f][0-9a-f]* 2>/dev/null | while read -r file; do rm "$file"; done
-}
-
 main() {
     wait_to_start "Waiting for a server at $CONSUL_SERVERS_URL:" request "$CONSUL_SERVERS_URL/v1/catalog/service/consul" --max-time 3
-    wait_for_sidecars
-    forget_sidecars
+    run_hooks client-start
     stay_joined &
     # shellcheck disable=SC2046 # A list of words.
     copy_keyring && exec consul agent "$@" $(recursor_options) $(restart_options)

@@ -1,20 +1,11 @@
 # preStop hook of a server: wait until the other healthy servers are a majority of the voters, and hand over leadership. The
 # server stays a voter. Steps and invariants: agents/README.md, Restart.
-#   CONSUL_HTTP_ADDR, CONSUL_OWN_GRPC_URL, MANAGEMENT_TOKEN_FILE, POD_NAME  the agent
+#   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME  the agent
 #   CONSUL_SERVERS_URL  a Service of all servers. That of each server has the same domain and port
-#   $1, $2  for how many seconds to wait at most, and without a leader
+#   CONSUL_HOOKS_DIR  the programs of add-ons
+#   $1, $2  for how many seconds to wait at most, with these programs, and without a leader
 set -u
 . library.sh
-
-# Print how long to go on serving: a second for every 20 Envoys, and at most 30 s. 01 is the state of an established connection.
-serving_seconds() {
-    local port envoys
-    port=$(printf %04X "${CONSUL_OWN_GRPC_URL##*:}")
-    envoys=$(cat /proc/net/tcp* | grep -c ":$port [0-9A-F:]* 01 ")
-    # A deadlocked server needs its short grace period to hand over leadership.
-    [ "$envoys" -lt 20 ] || listens "$CONSUL_HTTP_ADDR/v1/health/service/consul?stale" || envoys=0
-    echo $((envoys < 600 ? envoys / 20 : 30))
-}
 
 # `answering NAMES`: print the servers that answer at their Service. Autopilot takes a dead server for healthy until gossip finds it
 # dead. No secret is sent, and certificates may have expired. If the name is unknown (6), as while the namespace is deleted,
@@ -40,11 +31,11 @@ is_needed() {
 hand_over() { ! leads 5 || send POST operator/raft/transfer-leader '' --max-time 2; }
 
 main() {
-    local served time deadline elected_by found tried=''
+    local time deadline elected_by found tried=''
     export CONSUL_HTTP_TOKEN_FILE="${MANAGEMENT_TOKEN_FILE-}"
-    served=$(serving_seconds)
-    sleep "$served"
-    time=$(now) deadline=$((time + $1 - served)) elected_by=$((time + $2))
+    deadline=$(($(now) + $1))
+    run_hooks server-stop
+    time=$(now) elected_by=$((time + $2))
     while [ "$time" -lt "$deadline" ]; do
         if found=$(raft_servers); then
             elected_by=$((time + $2))

@@ -1,6 +1,6 @@
 # Startup probe of a server: succeed when this server is a voter, gets the Raft log from the leader, and has applied what it got.
 # Otherwise a rolling update could stop the next server while the leader still calls this server's old pod. Or this server
-# could become the leader with an old catalog, and answer no write, or send Envoys old endpoints.
+# could become the leader with an old catalog, and answer no write, or name old instances.
 # With a new pod template, it must also vote for some time without a crash: docs/adr/0054-watch-new-agents.md.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME, NODE_ID_FILE  the agent
 #   VOTER_FILE, FORMED_FILE  the first is created when the server votes, for start_server.sh; the second exists if the cluster was healthy

@@ -1,4 +1,4 @@
-"""Settings from a chart's values, by the table in settings/helm_values.py."""
+"""Settings from a chart's values, by the table in addons/helm_values.py."""
 
 import json
 from collections.abc import Callable, Iterator, Sequence

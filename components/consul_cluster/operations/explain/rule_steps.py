@@ -16,7 +16,7 @@ def rule_steps(server: Server, settings: Json, namespace: str, name: str) -> Ite
         raise OperationError(f"There is no ConfigMap {namespace}/{name}. List them: kubectl -n {namespace} get cm")
     yield Finding("label", *_label(metadata))
     yield Finding("sync", *_sync(server, settings, namespace))
-    # mesh/scripts/team_events.jq gives the Event this name.
+    # addons/team_rules/scripts/team_events.jq gives the Event this name.
     event = read_object(server, namespace, "event", f"consul-rules.{metadata['uid']}")
     yield Finding("entries", *_entries(server, metadata, event))
 

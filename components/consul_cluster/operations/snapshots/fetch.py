@@ -3,8 +3,8 @@
 import json
 from pathlib import Path
 
+from consul_cluster.addons.snapshots import SCRIPTS
 from consul_cluster.addons.snapshots.names import SNAPSHOT_TEST
-from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context

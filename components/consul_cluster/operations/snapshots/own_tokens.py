@@ -5,7 +5,10 @@ from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
+from consul_cluster.changes.update import Update
+from consul_cluster.changes.used_add_ons import USED_VARIABLE, UsedAddOns
 from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX, STEP_REFUSED
+from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.temporary_pod import temporary_pod
@@ -34,11 +37,12 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
         yield lambda: None
         return
     template = _acl_job(server, cluster)["spec"]["template"]
-    declared = _declared(server, template)
+    (container,), declared = template["spec"]["containers"], _declared(server, template)
+    commands = [container["command"], *_other_steps(server, container)]
     with temporary_pod(server, cluster.naming.acl, template) as pod:
 
         def create() -> None:
-            if refused := pod.run(_RUN_JOB, *template["spec"]["containers"][0]["command"]):
+            if refused := "".join(pod.run(_RUN_JOB, *command) for command in commands):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
                 print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
             _delete_others(server, declared)
@@ -56,6 +60,33 @@ def _acl_job(server: Server, cluster: RecordedCluster) -> Mapping[str, Any]:
     name = cluster.acl_job["metadata"]["name"]
     found = server.kubectl("get", "job", name, "--ignore-not-found", "--output=json")
     return json.loads(found) if found else cluster.acl_job
+
+
+def _other_steps(server: Server, container: Mapping[str, Any]) -> list[list[str]]:
+    """Return the commands that delete a snapshot's data of the add-ons that this cluster has never used.
+
+    The ACL Job lacks their steps. That of an earlier version has all steps, and no list of add-ons.
+    """
+    variables = {each["name"]: each.get("value", "") for each in container.get("env", ())}
+    if USED_VARIABLE not in variables:
+        return []
+    # They import the providers' SDKs, which takes time.
+    from consul_cluster.addons.all_add_ons import AddOns
+    from consul_cluster.all_settings import Settings
+
+    agent = server.call("agent/self")
+    facts = {
+        "image": container["image"],
+        "datacenter": agent["Config"]["Datacenter"],
+        "server_config": {"peering": {"enabled": agent["DebugConfig"]["PeeringEnabled"]}},
+    }
+    plain = Settings(environment="development").model_copy(update=facts)
+    steps = AddOns().contribute(server.naming, plain, Update(used_add_ons=UsedAddOns(unknown=True))).acl_steps
+    return [
+        ["env", *(f"{name}={value}" for name, value in step.environment.items()), *shell(step.program)]
+        for step in steps
+        if step.add_on not in variables[USED_VARIABLE].split()
+    ]
 
 
 def _declared(server: Server, template: Mapping[str, Any]) -> set[str]:

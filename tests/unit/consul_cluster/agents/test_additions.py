@@ -7,10 +7,9 @@ import pytest
 from pulumi import RunError
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import CLIENT_FILE, SERVER_FILE
-from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.settings import OWN_VARIABLES
+from tests.support.add_ons import configs_of
 from tests.support.graph import Inputs, declare, development, production
 from tests.support.settings import ADDITIONS, DEVELOPMENT, as_config
 
@@ -48,7 +47,7 @@ def test_the_pods_have_the_additions() -> None:
 
 def test_a_key_in_capitals_is_the_same_key() -> None:
     settings = development(server_config={"Telemetry": {"enable_host_metrics": True}})
-    config = agent_configs(Naming("consul", "consul"), settings)[SERVER_FILE]
+    config = configs_of(settings)[SERVER_FILE]
     assert "Telemetry" not in config
     assert {"enable_host_metrics", "disable_hostname"} <= config["telemetry"].keys()
 

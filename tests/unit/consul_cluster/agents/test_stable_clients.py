@@ -7,7 +7,7 @@ import pytest
 
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import stable_client_config
-from consul_cluster.consul.merged_config import agent_configs, refused_configs
+from tests.support.add_ons import config_problems, configs_of
 from tests.support.graph import declare, development
 
 NAMING = Naming("consul", "consul")
@@ -31,12 +31,12 @@ def test_the_client_of_another_cluster_has_another_id() -> None:
 def test_gossip_does_not_wait_for_clients_that_leave(changed: dict[str, Any]) -> None:
     settings = development(**changed)
     assert "consul-client-0" not in declare(settings).of_kind("Service")
-    assert ["gossip_lan" in config for config in agent_configs(NAMING, settings).values()] == [False, False]
+    assert ["gossip_lan" in config for config in configs_of(settings).values()] == [False, False]
 
 
 def test_the_owner_may_choose_the_time_limits() -> None:
     settings = development(client_config={"gossip_lan": {"suspicion_mult": 4}, "limits": {"rpc_client_timeout": "1m"}})
-    assert [*refused_configs(NAMING, settings)] == []
-    configs = agent_configs(NAMING, settings).values()
+    assert [*config_problems(settings)] == []
+    configs = configs_of(settings).values()
     found = [(config["gossip_lan"]["suspicion_mult"], config["limits"]["rpc_client_timeout"]) for config in configs]
     assert found == [(30, "8s"), (4, "1m")]

@@ -1,6 +1,5 @@
 """The clients' command, with a fake `consul` and `curl`, and a clock that takes no time."""
 
-import json
 import os
 import signal
 import subprocess
@@ -13,7 +12,7 @@ from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.image import image_path
-from tests.support.scripts import fake_clock, keyring_environment, write_program
+from tests.support.scripts import fake_clock, install_hook, keyring_environment, write_program
 
 SERVERS = "https://consul-ui.consul.svc:8501"
 OPTIONS = "--silent --show-error --fail-with-body --noproxy * --max-time 10 --cacert ca.pem --header @-"
@@ -33,15 +32,11 @@ def start(folder: Path, answer: str, sleep: str = NO_JOINS, header: str = "", ag
     (folder / "calls").touch()
     write_program(folder, "consul", f"echo $* >> {folder}/calls\n{agent}")
     log = f'cat > {folder}/header; echo "$*" >> {folder}/calls'
-    # Each question about the client's services takes a line of the file `services`.
-    (folder / "services").touch()
-    take = f"cat >/dev/null; cd {folder}; sed q services; exec sed -i 1d services"
-    services = f"case $* in *node-services/consul-client-0*) {take} ;; esac"
-    write_program(folder, "curl", f"{services}\n{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
+    write_program(folder, "curl", f"{log}\nasked=$(wc -l < {folder}/calls)\n{answer}")
     fake_clock(folder)
     write_program(folder, "sleep", sleep)
     environment = {"PATH": image_path(folder), "CONSUL_SERVERS_URL": SERVERS, "JOIN_URL": JOIN_URL}
-    environment |= keyring_environment(folder) | {"CONSUL_CACERT": "ca.pem", "POD_NAME": "consul-client-0"}
+    environment |= keyring_environment(folder) | {"CONSUL_CACERT": "ca.pem", "CONSUL_HOOKS_DIR": str(folder / "hooks")}
     if header:
         (folder / "token").write_text(header)
         environment["CONSUL_HTTP_TOKEN_FILE"] = str(folder / "token")
@@ -140,18 +135,20 @@ def test_an_agent_whose_gossip_has_ended_is_stopped(tmp_path: Path) -> None:
     assert (tmp_path / "sleeps").read_text().split() == ["20", "15"]
 
 
-@pytest.mark.parametrize(
-    ("counts", "asked"),
-    [([0, 0], 1), ([3, 2, 2, 1, 0, 0], 5), ([1] * 9, 5), ([300] * 20, 15), ([3, None, 0, 0], 3)],
-    ids=["none", "all move", "one stays", "many stay", "no answer"],
-)
-def test_the_agent_waits_while_sidecars_move_its_instances(tmp_path: Path, counts: list[int], asked: int) -> None:
-    def answer(count: int | None) -> str:
-        return (
-            "" if count is None else json.dumps({"Services": [{"Meta": None}, *[{"Meta": {"pod-name": "a"}}] * count]})
-        )
+def test_the_hooks_run_before_the_agent_even_if_one_fails(tmp_path: Path) -> None:
+    for name in ("client-start.b", "client-start.a", "server-stop.a"):
+        install_hook(tmp_path, name, f"echo {name} >> {tmp_path}/calls; exit 1")
+    output(start(tmp_path, "exit 0"))
+    assert calls(tmp_path) == [QUESTION, "client-start.a", "client-start.b", AGENT]
 
-    (tmp_path / "services").write_text("".join(f"{answer(count)}\n" for count in counts))
-    output(start(tmp_path, "true"))
-    assert calls(tmp_path)[-1] == AGENT
-    assert len(counts) - len((tmp_path / "services").read_text().splitlines()) == asked
+
+def test_it_stops_at_once_during_a_hook(tmp_path: Path) -> None:
+    install_hook(tmp_path, "client-start.a", f"echo hook >> {tmp_path}/calls; exec /bin/sleep 60")
+    process = start(tmp_path, "exit 0")
+    wait_for("hook", lambda: "hook" in calls(tmp_path))
+    process.send_signal(signal.SIGTERM)
+    try:
+        assert process.wait(timeout=2) == 143
+    finally:
+        end(process)
+    assert AGENT not in calls(tmp_path)

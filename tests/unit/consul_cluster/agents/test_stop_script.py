@@ -1,9 +1,7 @@
 """The servers' preStop script, with a fake Consul that logs the changes, and a clock that takes no time."""
 
 import json
-import socket
 from collections.abc import Collection
-from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -13,7 +11,7 @@ from consul_cluster.basics.quorum import majority
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.autopilot import autopilot_server, autopilot_state, fake_curl
 from tests.support.image import run_in_image
-from tests.support.scripts import fake_clock, write_program
+from tests.support.scripts import fake_clock, install_hook, write_program
 
 TRANSFER = "transfer"
 
@@ -52,7 +50,6 @@ def run(
     answers: str = "",
     limit: int = 20,
     elected: str = ":",
-    port: int = 0,
 ) -> tuple[list[str], int]:
     """Stop server `me`, which waits at most `limit` seconds. Each `curl` begins with the shell code `answers`."""
     agent = {"Stats": {"consul": {"leader": str(leads).lower(), "leader_addr": ""}}, "Meta": {"leader": "true"}}
@@ -67,32 +64,28 @@ def run(
     for name in ("calls", "ticks", "management"):
         (folder / name).touch()
     fake_clock(folder)
-    write_program(folder, "sleep", f"echo $1 >> {folder}/slept")
+    # The script looks at the clock before and after the hooks. Without hooks, no time passes.
+    ticks = f"echo >> {folder}/ticks; n=$(wc -l < {folder}/ticks); echo $((n > 1 ? n : 2))"
+    write_program(folder, "date", ticks)
     token = str(folder / "management")
     pod = {
         "CONSUL_SERVERS_URL": "https://consul-ui.here.svc:8501",
-        "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{port}",
+        "CONSUL_HOOKS_DIR": str(folder / "hooks"),
         "POD_NAME": f"consul-{me}",
         "MANAGEMENT_TOKEN_FILE": token,
     }
     code, said = run_in_image(folder, shell(SCRIPTS / "stop.sh", str(limit), "10"), pod)
     assert code == 0, said
     calls = (folder / "calls").read_text().replace(f"{folder}/", "").splitlines()
-    return calls, (folder / "ticks").read_text().count("\n") - 1
+    return calls, (folder / "ticks").read_text().count("\n") - 2
 
 
-@pytest.mark.parametrize(
-    ("envoys", "deadlocked", "seconds"), [(19, False, 0), (45, False, 2), (650, False, 30), (45, True, 0)]
-)
-def test_a_server_with_many_envoys_serves_on_within_its_time_limit(tmp_path, envoys, deadlocked, seconds):
-    answers = f'case "$*" in *health/service*) exit {28 if deadlocked else 0} ;; esac'
+def test_the_time_of_a_hook_counts_towards_the_limit(tmp_path):
+    install_hook(tmp_path, "server-stop.a", f"for _ in $(seq 7); do echo; done >> {tmp_path}/ticks")
+    assert stop(tmp_path, me=1, voters=3) == ([], 7)
     write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter")])
-    with socket.create_server(("127.0.0.1", 0), backlog=envoys) as server, ExitStack() as streams:
-        for _ in range(envoys):
-            streams.enter_context(socket.create_connection(server.getsockname()))
-        _, waited = run(tmp_path, 1, False, answers=answers, limit=32, port=server.getsockname()[1])
-    assert (tmp_path / "slept").read_text().split()[0] == str(seconds)
-    assert seconds + waited == 32
+    (tmp_path / "ticks").unlink()
+    assert run(tmp_path, 1, False, limit=32)[1] == 32
 
 
 def test_a_follower_stops_at_once(tmp_path: Path) -> None:

@@ -44,14 +44,6 @@ def test_the_first_update_is_the_first_attempt() -> None:
     assert after(production(), {urn: {"outputs": {"input": "x"}}}).attempt == 1
 
 
-def test_an_update_knows_the_namespaces_that_leave_the_mesh() -> None:
-    def mesh(*namespaces: str) -> Settings:
-        return development(client_namespaces=("shop", "bank"), register_pods=True, mesh_namespaces=namespaces)
-
-    assert after(mesh("bank"), recorded(mesh("shop", "bank"))).left_mesh == ("shop",)
-    assert after(mesh("bank"), recorded(mesh())).left_mesh == ()
-
-
 def test_a_namespace_is_not_deleted_or_taken_over_because_of_a_setting() -> None:
     namespace = in_state("kubernetes:core/v1:Namespace", "consul", {"metadata": {"name": "consul"}})
     own, existing = production(), production(create_namespace=False)

@@ -10,7 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import accessor_ids, acl_config, all_tokens
+from consul_cluster.consul.acl_tokens import accessor_ids, acl_config
+from tests.support.add_ons import tokens_of
 from tests.support.graph import SNAPSHOTS, production
 
 NAMING = Naming("consul", "consul")
@@ -19,7 +20,7 @@ OUTSIDE: dict[str, Any] = {
     "outside_agents": {"vm-1": "10.1.0.1"},
 }
 SETTINGS = production(service_tokens=("web", "api"), chart_namespace="gateways", **OUTSIDE, **SNAPSHOTS)
-TOKENS = all_tokens(NAMING, SETTINGS)
+TOKENS = tokens_of(SETTINGS)
 SEEDS = {1: "seed", 2: "other"}
 
 
@@ -75,7 +76,7 @@ def test_a_services_token_is_for_that_service() -> None:
 
 
 def test_agents_use_the_first_generation_and_show_it() -> None:
-    tokens = all_tokens(NAMING, production(agent_keys=(2, 1), management_keys=(3,)))
+    tokens = tokens_of(production(agent_keys=(2, 1), management_keys=(3,)))
     seeds = {1: "one", 2: "two", 3: "three"}
     config = acl_config(seeds, tokens, "server")
     assert config["node_meta"] == {"token-generation": "2"}
@@ -90,7 +91,7 @@ def test_agents_use_the_first_generation_and_show_it() -> None:
 
 
 def test_the_tokens_of_all_generations_have_accessors_and_descriptions() -> None:
-    tokens = all_tokens(NAMING, production(metrics_keys=(2, 1), service_tokens=()))
+    tokens = tokens_of(production(metrics_keys=(2, 1), service_tokens=()))
     ids = accessor_ids(tokens, SEEDS)
     metrics = tokens["metrics"]
     assert len(ids) == len(set(ids)) == len(tokens) + 1

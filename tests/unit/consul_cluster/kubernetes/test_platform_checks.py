@@ -13,6 +13,7 @@ from consul_cluster.kubernetes.platform import Classes, Node, Platform, classes_
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, unanswered
 from consul_cluster.kubernetes.storage_choice import with_storage
 from consul_cluster.settings import SettingsError
+from tests.support.add_ons import added
 from tests.support.graph import development, production
 from tests.support.settings import DEVELOPMENT, as_config
 
@@ -186,8 +187,8 @@ def test_without_an_answer_nothing_is_refused():
 
 
 def test_only_settings_need_apis():
-    assert [*needed_apis(production())] == []
+    assert [*needed_apis(production()), *added(production()).apis] == []
     settings = production(
         monitoring="operator", monitoring_namespace="a", register_services=True, client_namespaces=["b"]
     )
-    assert [api.kind for api in needed_apis(settings)] == ["ValidatingAdmissionPolicy", "ServiceMonitor"]
+    assert [api.kind for api in added(settings).apis] == ["ServiceMonitor", "ValidatingAdmissionPolicy"]

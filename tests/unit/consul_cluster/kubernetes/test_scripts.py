@@ -10,14 +10,15 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster import mesh_sidecar
+from consul_cluster.changes.update import update_of
 from consul_cluster.kubernetes.scripts import LIBRARY, in_sequence, read_program, with_library, without_comments
-from tests.support.graph import PEERS, SNAPSHOTS, declare, development
+from tests.support.graph import PEERS, SNAPSHOTS, declare, development, stash
 from tests.support.image import run_in_image
 from tests.support.scripts import write_program
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 
-PROGRAMS = sorted((PROJECT_DIR / "components" / "consul_cluster").glob("*/scripts/*.sh"))
+PROGRAMS = sorted((PROJECT_DIR / "components" / "consul_cluster").rglob("scripts/*.sh"))
 each_program = pytest.mark.parametrize("program", PROGRAMS, ids=lambda path: path.name)
 
 # The library's first lines name these.
@@ -85,8 +86,11 @@ def test_every_pod_has_its_program_without_comments() -> None:
     logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
     inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns", team_rules=True)).inputs
     others = declare(development(**logins, register_services=True, terminating_gateway=["db"])).inputs
-    plain = declare(development()).inputs
-    texts = "".join(text for resource in (*inputs.values(), others, plain) for text in strings(resource))
+    turned_off = declare(
+        development(),
+        stash("consul", {**update_of("consul", development(), {}).record, "usedAddOns": ["mesh", "catalog"]}),
+    ).inputs
+    texts = "".join(text for resource in (*inputs.values(), others, turned_off) for text in strings(resource))
     texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
     texts += "".join(strings(mesh_sidecar(namespace="consul", image="consul", transparent=True).init_containers))
     assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []

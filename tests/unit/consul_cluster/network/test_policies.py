@@ -7,6 +7,7 @@ import pytest
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from consul_cluster.network.policies import policy_specs
+from tests.support.add_ons import added
 from tests.support.graph import SNAPSHOTS, development, production
 
 SHOP: dict[str, Any] = {"client_namespaces": ("shop",)}
@@ -21,7 +22,8 @@ ANYWHERE = ("anybody",)
 
 def specs(settings: Settings) -> dict[str, Any]:
     return {
-        name.removeprefix("consul-"): spec for name, spec in policy_specs(Naming("consul", "consul"), settings).items()
+        name.removeprefix("consul-"): spec
+        for name, spec in policy_specs(Naming("consul", "consul"), settings, added(settings)).items()
     }
 
 

@@ -8,9 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
 from consul_cluster.settings import SettingsError
+from tests.support.add_ons import tokens_of
 from tests.support.parsed_settings import parse
 
 SHOP = {"clientNamespaces": '["shop"]'}
@@ -18,7 +17,7 @@ SHOP = {"clientNamespaces": '["shop"]'}
 
 def rules(entry: Any, **others: str) -> str:
     parsed = parse(SHOP | {"accessTokens": json.dumps({"app": entry})} | others)
-    return all_tokens(Naming("consul", "consul"), parsed)["access-app"].rules
+    return tokens_of(parsed)["access-app"].rules
 
 
 def test_each_rule_is_one_for_a_prefix() -> None:

@@ -5,7 +5,7 @@
 #   TEAM_SERVICES, TEAM_MARK  as for rules_sync.sh
 #   MANAGEMENT_DIR, DATACENTER  the cluster
 #   TRIAL_IP  the loopback address of the temporary agent
-#   ENTRIES_TIMEOUT  how long to try
+#   STEP_TIMEOUT  how long to try
 #   REFUSED  the exit code if there is no such order
 # A step is a line `write KIND/NAME JSON` or `delete KIND/NAME`. The files in a temporary directory have steps, one to a line.
 set -u
@@ -146,7 +146,7 @@ apply_entries() {
 main() {
     work=$(mktemp -d) || return
     trap 'rm -r "$work"' EXIT
-    retry "$ENTRIES_TIMEOUT" "The config entries are not in place" apply_entries "$work"
+    retry "$STEP_TIMEOUT" "The config entries are not in place" apply_entries "$work"
 }
 
 main

@@ -1,4 +1,4 @@
-# Raise Envoy's limit of 1,024 connections and requests to each service of a gateway: mesh/README.md, Gateways.
+# Raise Envoy's limit of 1,024 connections and requests to each service of a gateway: gateways/README.md.
 #   $1  the new limit
 # The working directory has the socket of Envoy's admin interface.
 set -u

@@ -1,5 +1,5 @@
 # Remove the nodes that the mesh sync has created, with their instances. It cannot do so itself, because its token is revoked.
-#   MANAGEMENT_DIR, ENTRIES_TIMEOUT  as for apply_entries.sh
+#   MANAGEMENT_DIR, STEP_TIMEOUT  the management tokens, and how long to try
 set -u
 . library.sh
 
@@ -9,6 +9,6 @@ remove() {
         send_each "$changes"
 }
 
-main() { retry "$ENTRIES_TIMEOUT" "The instances of the mesh are not removed" remove; }
+main() { retry "$STEP_TIMEOUT" "The instances of the mesh are not removed" remove; }
 
 main

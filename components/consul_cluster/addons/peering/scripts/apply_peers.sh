@@ -3,7 +3,7 @@
 #   QUERIES  a file with the queries; missing if there is none
 #   ENTRY_MARK  the KEY=VALUE that marks the stack's peerings and queries
 #   MANAGEMENT_DIR  the management tokens
-#   ENTRIES_TIMEOUT  how long to try
+#   STEP_TIMEOUT  how long to try
 #   REFUSED  the exit code if a query of somebody else has a declared name
 set -u
 . library.sh
@@ -36,6 +36,6 @@ write_queries() {
 
 write_all() { choose_management_token && end_peerings && write_queries; }
 
-main() { retry "$ENTRIES_TIMEOUT" "The peerings and prepared queries are not in place" write_all; }
+main() { retry "$STEP_TIMEOUT" "The peerings and prepared queries are not in place" write_all; }
 
 main

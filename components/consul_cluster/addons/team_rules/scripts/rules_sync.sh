@@ -1,4 +1,4 @@
-# Copy the teams' config entries from ConfigMaps to Consul, and report in Events: mesh/README.md, The rules sync.
+# Copy the teams' config entries from ConfigMaps to Consul, and report in Events: team_rules/README.md.
 #   $1, $2, $3  team_entries.jq, team_changes.jq and team_events.jq
 #   TEAM_NAMESPACES, SELECTOR  where the ConfigMaps are, and their labels. rounds.sh has further variables
 #   KINDS  the kinds of entries between commas, each after those on which it may depend

@@ -7,9 +7,9 @@ from typing import Any
 import pytest
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
 from consul_cluster.operations.adoption import live_values
 from consul_cluster.settings.generations import KEY_SETTINGS
+from tests.support.add_ons import tokens_of
 from tests.support.graph import declare, development, production
 
 NAMING = Naming("consul", "shop")
@@ -22,7 +22,7 @@ def secret(name: str, created: int, **files: str) -> dict[str, Any]:
 
 def test_passwords_give_the_keys_and_tokens_of_the_cluster() -> None:
     settings = production(gossip_keys=(3, 2), agent_keys=(2, 1))
-    tokens = all_tokens(NAMING, settings)
+    tokens = tokens_of(settings)
     seeds = {1: "one", 2: "two"}
     requests = {
         f"{token.accessor_id(seeds[generation])}.json": json.dumps(token.request(seeds[generation], generation))

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from consul_cluster import polling
+from consul_cluster.basics import polling
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server

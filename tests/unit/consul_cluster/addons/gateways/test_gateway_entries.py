@@ -13,8 +13,8 @@ from consul_cluster.addons.catalog.settings import host_and_port
 from consul_cluster.addons.config_entries.stack_entries import stack_entries, unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import known_kinds, unusable_gateways
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
 from consul_cluster.settings import SettingsError
+from tests.support.add_ons import tokens_of
 from tests.support.graph import production
 from tests.support.parsed_settings import assert_refused, parse
 from tests.support.settings import as_config
@@ -117,7 +117,7 @@ def test_a_route_adds_an_intention_unless_one_names_the_gateway() -> None:
 
 @pytest.mark.parametrize("written", [["db"], {"db": None}, {"db": {}}])
 def test_the_terminating_gateway_may_write_only_its_services(written: Any) -> None:
-    rules = all_tokens(NAMING, parse(as_config({"terminatingGateway": written})))["gateway-terminating"].rules
+    rules = tokens_of(parse(as_config({"terminatingGateway": written})))["gateway-terminating"].rules
     assert re.findall('(.*) { policy = "write" }', rules) == ['service "terminating_gateway"', 'service "db"']
 
 

@@ -8,12 +8,11 @@ import pytest
 import yaml
 from pulumi.runtime.rpc import unwrap_rpc_secret
 
-from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.addons.monitoring.prometheus_objects import RULES_FILE
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
 from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
+from tests.support.add_ons import alerts_of, tokens_of
 from tests.support.graph import CA_EXPIRY, PASSWORD, Inputs, Recorder, declare, development, production
 
 NAMING = Naming("consul", "consul")
@@ -23,7 +22,7 @@ OPERATOR_KINDS = ("ServiceMonitor", "PrometheusRule")
 
 
 def alerts(**settings: Any) -> list[dict[str, Any]]:
-    return alert_rules(NAMING, development(**settings), CA_EXPIRY)["rules"]
+    return alerts_of(development(**settings), CA_EXPIRY)["rules"]
 
 
 def expressions(name: str, **settings: Any) -> list[str]:
@@ -87,7 +86,7 @@ def test_without_acls_a_scrape_sends_no_token() -> None:
 def test_no_declared_object_contains_a_token(monitoring: dict[str, str]) -> None:
     recorder = declare(production(**monitoring))
     declared = [*(recorder.of_kind(kind) for kind in OPERATOR_KINDS), recorder.of_kind("ConfigMap")]
-    for token in all_tokens(NAMING, production()).values():
+    for token in tokens_of(production()).values():
         assert token.secret_id(PASSWORD) not in json.dumps(declared)
 
 
@@ -95,7 +94,7 @@ def test_both_kinds_of_prometheus_get_the_same_rules() -> None:
     (rule,) = declare(development(**OPERATOR)).of_kind("PrometheusRule").values()
     recorder = declare(development(**ANNOTATIONS))
     assert rule["spec"] == yaml.safe_load(recorder.of_kind("ConfigMap")["consul-alerts"]["data"][RULES_FILE])
-    assert rule["spec"]["groups"] == [alert_rules(NAMING, development(), CA_EXPIRY)]
+    assert rule["spec"]["groups"] == [alerts_of(development(), CA_EXPIRY)]
     assert not any(recorder.of_kind(kind) for kind in OPERATOR_KINDS)
 
 

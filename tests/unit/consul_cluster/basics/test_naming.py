@@ -2,6 +2,7 @@
 
 import pytest
 
+from consul_cluster.addons.snapshots.names import SNAPSHOT_TEST
 from consul_cluster.basics.naming import Naming, name_problem
 from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
 from tests.support.graph import development
@@ -11,7 +12,7 @@ from tests.support.graph import development
 def test_accepted(name: str) -> None:
     assert not name_problem(name)
     # https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/
-    assert len(Naming(name, "consul").snapshot_test) <= 52
+    assert len(Naming(name, "consul").of(SNAPSHOT_TEST)) <= 52
 
 
 @pytest.mark.parametrize("name", ["", "Consul", "2-consul", "consul-", "consul.eu", "consul\n", "c" * 39])

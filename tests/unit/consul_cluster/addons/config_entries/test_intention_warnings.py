@@ -9,13 +9,14 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster import live_cluster
 from consul_cluster.addons.catalog.annotated_services import annotated_services
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.addons.config_entries.intention_warnings import unknown_service_warnings
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
+from consul_cluster.checks import live_cluster
+from tests.support.add_ons import added
 from tests.support.graph import development
 from tests.support.scripts import write_program
 from tests.support.settings import DEVELOPMENT, as_config
@@ -35,7 +36,8 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     write_program(tmp_path, "kubectl", f"{nodes}; [ $1 = config ] || echo \"$*\" >>{tmp_path}/calls; echo '{items}'")
     monkeypatch.setenv("PATH", str(tmp_path))
     # On a busy machine, even this script can take a second.
-    monkeypatch.setattr(live_cluster, "_WARNING_SECONDS", 30)
+    monkeypatch.setattr(live_cluster, "WARNING_SECONDS", 30)
+    monkeypatch.setattr("consul_cluster.addons.catalog.annotated_services.WARNING_SECONDS", 30)
     monkeypatch.delenv("PULUMI_OPTION_REFRESH", raising=False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     return tmp_path / "calls"
@@ -46,9 +48,11 @@ def warnings(**changes: Any) -> list[str]:
 
     async def read() -> live_cluster.LiveCluster:
         update = Update(types=frozenset([MUTATING_POLICIES.resource_type]))
-        return live_cluster.read_live_cluster(Naming("consul", "consul"), settings, update, pulumi.ResourceOptions())
+        return live_cluster.read_live_cluster(
+            Naming("consul", "consul"), settings, update, added(settings), pulumi.ResourceOptions()
+        )
 
-    return [*live_warnings(settings, asyncio.run(read()))]
+    return [*asyncio.run(read()).warnings]
 
 
 def test_pods_and_the_templates_of_workloads_count() -> None:
