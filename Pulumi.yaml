@@ -136,7 +136,7 @@ config:
     default:
     - 1
   serviceKeys:
-    description: The generations of the tokens of others, such as serviceTokens, accessTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
+    description: The generations of the tokens for other projects, such as serviceTokens, accessTokens and outsideAgents, the one in use first. The tokens of all listed generations are valid
     default:
     - 1
   snapshotKey:
@@ -307,7 +307,7 @@ config:
     default: {}
   chartNamespace:
     type: string
-    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs
+    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs, which `serviceKeys` rotates
     default: ''
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing and `createNamespace` is true, and gets a NetworkPolicy that closes such pods except for their Envoy

@@ -78,7 +78,7 @@ class Contribution:
     used: Sequence[str] = ()
     """The names of the add-ons that keep data in Consul, or once did. Later updates find them in `used_add_ons`."""
     agent_config: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    """Stanzas for all agents, also for those outside Kubernetes."""
+    """Stanzas for all agents, also for those outside Kubernetes. No two add-ons may have the same stanza."""
     server_defaults: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """Stanzas for the servers, in which `serverConfig` may set other values."""
     agent_annotations: Mapping[str, str] = field(default_factory=dict[str, str])

@@ -247,14 +247,14 @@ def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps:
     """Return what add-ons build on. Nobody gets a token before it exists."""
     tokens = known_after(agents.acl_jobs, base.acl.current_secret_ids()) if base.acl else None
     return HealthyCore(
-        base.cluster,
-        base.added,
-        base.authority,
-        base.services,
-        agents.files,
-        base.acl,
-        tokens,
-        healthy,
-        steps,
-        base.opts,
+        cluster=base.cluster,
+        added=base.added,
+        authority=base.authority,
+        services=base.services,
+        files=agents.files,
+        acl=base.acl,
+        tokens=tokens,
+        healthy=healthy,
+        steps=steps,
+        opts=base.opts,
     )

@@ -22,7 +22,7 @@ class AddOnCluster(Cluster):
 
 
 class AddOn:
-    """A feature beyond the cluster itself. A method does nothing if the settings do not turn the feature on.
+    """A feature beyond the cluster itself. If it is off, it creates nothing, but may contribute a clean-up.
 
     Most add-ons override only `contribute` and `create`.
     """

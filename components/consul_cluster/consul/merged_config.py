@@ -50,8 +50,8 @@ def agent_configs(
 
     Add-ons give `stanzas` to all agents, and `server_defaults` to the servers.
     """
-    servers, defaults = naming.host(naming.name), default_config(settings) | {**stanzas}
-    server_defaults = defaults | {**server_defaults}
+    servers, defaults = naming.host(naming.name), _merged(default_config(settings), stanzas)
+    server_defaults = _merged(defaults, server_defaults)
     client_defaults = defaults | default_client_config()
     return {
         SERVER_FILE: _merged(_merged(server_defaults, server_config(settings, servers)), settings.server_config),

@@ -102,11 +102,8 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
         spec=to_clients,
         opts=opts,
     )
-    ui, dns, client_api = (
-        _create_ui(cluster, opts),
-        _create_dns(cluster, opts),
-        _create_client_api(cluster, added, opts),
-    )
+    ui, dns = _create_ui(cluster, opts), _create_dns(cluster, opts)
+    client_api = _create_client_api(cluster, added, opts)
     balanced = _create_load_balanced(cluster, added, opts)
     return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns)
 

@@ -147,7 +147,8 @@ class KeySettings(Topic):
     ] = (1,)
     metrics_keys: Annotated[Generations, token_generations("the metrics token")] = (1,)
     service_keys: Annotated[
-        Generations, token_generations("the tokens of others, such as serviceTokens, accessTokens and outsideAgents")
+        Generations,
+        token_generations("the tokens for other projects, such as serviceTokens, accessTokens and outsideAgents"),
     ] = (1,)
     snapshot_key: Annotated[
         int,

@@ -36,8 +36,10 @@ _WORKLOADS = [
 ]
 
 JOINS_MESH = joins_mesh(OWN_ANNOTATIONS)
+"""The condition that a pod asks to join the mesh."""
 
 SIDECAR_ADDITIONS = ("addSidecars", "addVolumes", "delayStop")
+"""The variables of `sidecar_patches` that only a pod without sidecars needs."""
 
 
 def registering_spec(namespaces: Sequence[str], mesh_namespaces: Sequence[str], sidecar: Sidecar) -> dict[str, Any]:

@@ -66,7 +66,7 @@ def create_registration(
 ) -> None:
     """Create what sidecars read, if pods may log in or register. With `register_pods`, also create the policies.
 
-    A preview raises RunError if Kubernetes has no such policies.
+    `mesh` is what pods in the mesh get; None without a mesh. A preview raises RunError if Kubernetes has no policies.
     """
     naming, settings = cluster.naming, cluster.settings
     if not settings.has_sidecars:

@@ -63,7 +63,7 @@ def _patches(sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str)
     """Yield the variables of _UPDATES and _ADDITIONS, each after those that it uses."""
     yield from _metadata(annotations)
     yield from _usual_names(cluster_domain)
-    # In a rollout, a sidecar of an earlier version closes its instance as soon as its pod stops.
+    # Needed while sidecars of earlier versions run: they close their instance as soon as their pod stops.
     yield variable(
         "delayReadiness",
         f"""
@@ -147,7 +147,7 @@ def _open_ports() -> Iterator[Part]:
 
 
 def _envoy_resources(envoy: Any) -> Iterator[Part]:
-    """Yield the patches that set Envoy's resources, and what mesh/envoy.py derives from them."""
+    """Yield the patches that set Envoy's resources, and what envoy.py derives from them."""
     yield constant("noResources", {"requests": {}, "limits": {}})
     yield constant("defaultResources", {"requests": {}, "limits": {}} | envoy["resources"])
     yield variable(

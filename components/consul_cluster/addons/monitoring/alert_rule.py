@@ -4,6 +4,8 @@ from typing import Any
 
 from consul_cluster.basics.naming import Naming
 
+HOUR_SECONDS = 3600
+
 _DOCS = "https://developer.hashicorp.com/consul"
 
 

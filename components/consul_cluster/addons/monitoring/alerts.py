@@ -8,15 +8,13 @@ from collections.abc import Iterator, Mapping, Sequence
 from datetime import datetime
 from typing import Any
 
-from consul_cluster.addons.monitoring.alert_rule import alert_rule, pod_matchers
+from consul_cluster.addons.monitoring.alert_rule import HOUR_SECONDS, alert_rule, pod_matchers
 from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.basics.naming import Naming
 from consul_cluster.basics.quorum import tolerated_losses
 from consul_cluster.settings import quantity
-
-_HOUR_SECONDS = 3600
 
 # Servers issue client certificates for 72 h, and a client requests the next one after at most 65 h (Consul's
 # agent/leafcert/generate.go). Consul updates the expiry metric once an hour.
@@ -108,7 +106,7 @@ def _down_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
 
 def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> Iterator[dict[str, Any]]:
     servers, clients = pod_matchers(naming, naming.name), pod_matchers(naming, naming.clients)
-    renewal = settings.certificate_renewal_hours * _HOUR_SECONDS
+    renewal = settings.certificate_renewal_hours * HOUR_SECONDS
     renew = "Run `pulumi up`, which renews the certificates of servers and clients. No agent restarts."
     renew_ca = "Run `pulumi up`, which renews it."
     if settings.issuer:
@@ -145,7 +143,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
         yield alert_rule(
             naming,
             "ConsulClientCertificateNotRenewed",
-            f"consul_agent_tls_cert_expiry{{{clients}}} < {_CLIENT_CERTIFICATE_HOURS * _HOUR_SECONDS}",
+            f"consul_agent_tls_cert_expiry{{{clients}}} < {_CLIENT_CERTIFICATE_HOURS * HOUR_SECONDS}",
             minutes=5,
             severity="warning",
             summary=f"the certificate that the servers gave {{{{ $labels.pod }}}} {ends}, and there is no new one",
@@ -155,7 +153,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
     yield alert_rule(
         naming,
         "ConsulMeshCAExpiring",
-        f"min(consul_mesh_active_root_ca_expiry{{{servers}}}) < {_MESH_CA_HOURS * _HOUR_SECONDS}",
+        f"min(consul_mesh_active_root_ca_expiry{{{servers}}}) < {_MESH_CA_HOURS * HOUR_SECONDS}",
         minutes=5,
         severity="warning",
         summary=f"the CA by which the servers sign the clients' certificates {ends}",

@@ -17,7 +17,8 @@ class ChartSettings(CoreSettings):
         OptionalLabel,
         Setting(
             purpose="The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and "
-            "it gets a Secret with the CA certificate and a token that may change ACLs",
+            "it gets a Secret with the CA certificate and a token that may change ACLs, "
+            "which `serviceKeys` rotates",
             allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
             change=rolling(
                 "in place, or a rolling update if it changes what `connectNativeApi: auto` does; removing it revokes "

@@ -7,7 +7,7 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
-from consul_cluster.addons.monitoring.alert_rule import alert_rule
+from consul_cluster.addons.monitoring.alert_rule import HOUR_SECONDS, alert_rule
 from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
 from consul_cluster.addons.snapshots.snapshot_jobs import (
     SnapshotScripts,
@@ -34,6 +34,7 @@ class Snapshots(AddOn):
     That Job runs before the servers change if they prepare the update, and otherwise after the health check.
     """
 
+    # `prepare` sets these for `create`.
     _scripts: SnapshotScripts
     _job_opts: pulumi.ResourceOptions
 
@@ -96,7 +97,7 @@ def _age_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
     return alert_rule(
         naming,
         "ConsulSnapshotTooOld",
-        f"time() - min({success}) > {settings.snapshot_max_age_hours * 3600}",
+        f"time() - min({success}) > {settings.snapshot_max_age_hours * HOUR_SECONDS}",
         minutes=5,
         severity="critical",
         summary="no snapshot was saved, or none was tested, for {{ $value | humanizeDuration }}",

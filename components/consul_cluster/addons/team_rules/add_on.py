@@ -16,7 +16,7 @@ from consul_cluster.phases import HealthyCore
 
 
 class TeamRules(AddOn):
-    """The rules sync, which copies the teams' config entries to Consul."""
+    """The rules sync, which copies the teams' config entries to Consul. It starts after the mesh sync."""
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return the sync's token and connections. The token may write only the entries of the teams' services."""

@@ -3,7 +3,8 @@
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME  the agent
 #   CONSUL_SERVERS_URL  a Service of all servers. That of each server has the same domain and port
 #   CONSUL_HOOKS_DIR  the programs of add-ons
-#   $1, $2  for how many seconds to wait at most, with these programs, and without a leader
+#   $1  the most seconds to wait, hooks included
+#   $2  the most seconds to wait without a leader
 set -u
 . library.sh
 

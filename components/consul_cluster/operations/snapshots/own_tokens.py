@@ -37,14 +37,18 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
         yield lambda: None
         return
     template = _acl_job(server, cluster)["spec"]["template"]
-    (container,), declared = template["spec"]["containers"], _declared(server, template)
-    commands = [container["command"], *_other_steps(server, container)]
+    container = template["spec"]["containers"][0]
+    declared, other_steps = _declared(server, template), _other_steps(server, container)
     with temporary_pod(server, cluster.naming.acl, template) as pod:
 
         def create() -> None:
-            if refused := "".join(pod.run(_RUN_JOB, *command) for command in commands):
+            if refused := pod.run(_RUN_JOB, *container["command"]):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
                 print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
+            for step in other_steps:
+                if refused := pod.run(_RUN_JOB, *step):
+                    remedy = "This stack declares none: delete them with consul config delete"
+                    print(f"warning: the snapshot's entries stay. {refused}{remedy}", flush=True)
             _delete_others(server, declared)
 
         yield create

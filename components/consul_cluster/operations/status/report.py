@@ -250,10 +250,8 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
         if name == cluster.naming.logout:
             hours, remedy = 1, "dead pods keep their tokens. Read the log of its last pod"
         else:
-            hours, remedy = (
-                int(cluster.settings["snapshotMaxAgeHours"]),
-                "docs/how-to/addons/snapshots.md, Know that they work",
-            )
+            hours = int(cluster.settings["snapshotMaxAgeHours"])
+            remedy = "docs/how-to/addons/snapshots.md, Know that they work"
         since = _last_success(answers, name) or _time(cron_job["metadata"]["creationTimestamp"])
         if since < now - timedelta(hours=hours):
             yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"

@@ -224,6 +224,10 @@ def test_without_a_record_nothing_is_refused() -> None:
     assert not list(refusals({}, before()))
 
 
+def test_the_record_has_every_guarded_setting() -> None:
+    assert {entry.key for entry in Settings.entries() if entry.setting.change.recorded} == record(production()).keys()
+
+
 def test_a_setting_whose_change_is_refused_is_recorded_and_documented() -> None:
     fixed = {entry.key: entry.setting.change for entry in Settings.entries() if entry.setting.change.refused_because}
     assert fixed.keys() >= {"namespace", "datacenter", "domain", "storageClass", "storagePath"}
