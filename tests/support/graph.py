@@ -111,6 +111,49 @@ SNAPSHOTS: dict[str, Any] = {
 PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}, "peer_silence_seconds": 60}
 """Settings with a peer that is watched. With a mesh, the cluster has a gateway."""
 
+_COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
+
+EVERYTHING: dict[str, Any] = {
+    **SNAPSHOTS,
+    "peers": {"west": {"addresses": ["198.51.100.0/24"], "exports": ["web"]}},
+    "peer_silence_seconds": 60,
+    "ingress_enabled": True,
+    "ingress_host": "consul.localhost",
+    "client_namespaces": ["shop"],
+    "mesh_namespaces": ["shop"],
+    "chart_namespace": "chart",
+    "register_pods": True,
+    "register_services": True,
+    "external_services": {"billing": ["192.0.2.1:443"]},
+    "service_tokens": ["db"],
+    "service_logins": ["shop/web"],
+    "access_tokens": {"vault": {"keys": {"vault/": "write"}}},
+    "intentions": {"db": ["web"]},
+    "team_rules": True,
+    "mesh_access_logs": True,
+    "config_entries": [
+        {"Kind": "proxy-defaults", "Config": {"envoy_extra_static_clusters_json": _COLLECTOR}},
+        {"Kind": "service-defaults", "Name": "shop", "Protocol": "http"},
+    ],
+    "metrics_sinks": {"statsd": "statsd.metrics:8125"},
+    "ui_metrics_url": "http://prometheus.watching:9090",
+    "check_addresses": ["192.0.2.128/25"],
+    "node_addresses": ["10.0.0.0/16"],
+    "failover": {"db": ["west"]},
+    "api_gateways": {
+        "door": {"listeners": [{"port": 80, "routes": [{"service": "shop"}]}, {"port": 81, "service": "web"}]}
+    },
+    "terminating_gateway": {"billing": {}},
+    "mesh_gateway_address": "192.0.2.2",
+    "server_addresses": ["192.0.2.10", "192.0.2.11", "192.0.2.12"],
+    "outside_agents": {"vm": "192.0.2.20"},
+    "cluster_dns": "coredns",
+    "monitoring": "operator",
+    "monitoring_namespace": "watching",
+    "priority": 1000,
+}
+"""Settings with every feature that declares or changes a resource."""
+
 
 def development(**changes: Any) -> Settings:
     """Return development settings with three servers on three nodes, and the changes of a test."""

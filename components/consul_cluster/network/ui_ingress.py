@@ -1,4 +1,7 @@
-"""The Ingress of the web UI, in development only."""
+"""The Ingress of the web UI, in development only.
+
+The UI's port is also the servers' whole API, which production must not expose. settings/core_settings.py refuses it.
+"""
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import StatefulSet

@@ -10,7 +10,7 @@ import pytest
 from syrupy.assertion import SnapshotAssertion
 from syrupy.extensions.single_file import SingleFileAmberSnapshotExtension
 
-from tests.support.graph import SNAPSHOTS, declare, development, production
+from tests.support.graph import EVERYTHING, SNAPSHOTS, declare, development, production
 from tests.support.own_ca import own_ca
 
 ENVIRONMENTS = {
@@ -18,48 +18,7 @@ ENVIRONMENTS = {
     "production": production(**SNAPSHOTS),
 }
 
-COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
 
-# Every feature that declares or changes a resource.
-EVERYTHING = {
-    **SNAPSHOTS,
-    "peers": {"west": {"addresses": ["198.51.100.0/24"], "exports": ["web"]}},
-    "peer_silence_seconds": 60,
-    "ingress_enabled": True,
-    "ingress_host": "consul.localhost",
-    "client_namespaces": ["shop"],
-    "mesh_namespaces": ["shop"],
-    "chart_namespace": "chart",
-    "register_pods": True,
-    "register_services": True,
-    "external_services": {"billing": ["192.0.2.1:443"]},
-    "service_tokens": ["db"],
-    "service_logins": ["shop/web"],
-    "access_tokens": {"vault": {"keys": {"vault/": "write"}}},
-    "intentions": {"db": ["web"]},
-    "team_rules": True,
-    "mesh_access_logs": True,
-    "config_entries": [
-        {"Kind": "proxy-defaults", "Config": {"envoy_extra_static_clusters_json": COLLECTOR}},
-        {"Kind": "service-defaults", "Name": "shop", "Protocol": "http"},
-    ],
-    "metrics_sinks": {"statsd": "statsd.metrics:8125"},
-    "ui_metrics_url": "http://prometheus.watching:9090",
-    "check_addresses": ["192.0.2.128/25"],
-    "node_addresses": ["10.0.0.0/16"],
-    "failover": {"db": ["west"]},
-    "api_gateways": {
-        "door": {"listeners": [{"port": 80, "routes": [{"service": "shop"}]}, {"port": 81, "service": "web"}]}
-    },
-    "terminating_gateway": {"billing": {}},
-    "mesh_gateway_address": "192.0.2.2",
-    "server_addresses": ["192.0.2.10", "192.0.2.11", "192.0.2.12"],
-    "outside_agents": {"vm": "192.0.2.20"},
-    "cluster_dns": "coredns",
-    "monitoring": "operator",
-    "monitoring_namespace": "watching",
-    "priority": 1000,
-}
 # The features that take the place of one in EVERYTHING.
 ALTERNATIVES = {
     "ca_certificates": {"1": own_ca().chain},

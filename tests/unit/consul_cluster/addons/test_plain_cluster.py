@@ -17,16 +17,12 @@ ALL_STEPS = ["apply_entries.sh", "apply_peers.sh", "remove_synced.sh", "remove_m
 
 
 def with_edited_programs(monkeypatch, settings):
-    """Return the inputs of a cluster's resources after an edit of every file of every add-on."""
+    """Return the inputs of a cluster's resources after an edit of every program of every add-on."""
     read_text = Path.read_text
 
-    def edited(path, *arguments):
-        text = read_text(path, *arguments)
-        return (
-            f"{text}\nedited\n"
-            if path.resolve().is_relative_to(ADD_ONS.resolve()) and path.suffix in (".sh", ".jq")
-            else text
-        )
+    def edited(path, *arguments, **options):
+        is_program = path.suffix in (".sh", ".jq") and path.resolve().is_relative_to(ADD_ONS.resolve())
+        return read_text(path, *arguments, **options) + ("edited\n" if is_program else "")
 
     monkeypatch.setattr(Path, "read_text", edited)
     # With another state than the caller's, the result does not come from the cache.

@@ -65,12 +65,3 @@ def test_the_same_settings_give_the_same_text(settings: Settings) -> None:
     text = agent_config.render(agent_config.server_config(settings, JOIN))
     assert text == agent_config.render(dict(reversed(agent_config.server_config(settings, JOIN).items())))
     assert json.loads(text)["datacenter"] == settings.datacenter
-
-
-def test_xds_load_balancing_is_off_with_a_mesh_if_consul_knows_the_key() -> None:
-    def defaults(version, *mesh):
-        pods = {"client_namespaces": ("shop",), "register_pods": True, "mesh_namespaces": mesh}
-        return agent_config.default_server_config(development(image=f"hashicorp/consul:{version}", **pods))
-
-    assert defaults("1.21.1", "shop") == {"performance": {"enable_xds_load_balancing": False}}
-    assert defaults("1.21.0", "shop") == defaults("1.21.1") == {}

@@ -14,7 +14,7 @@ def test_logins_add_a_reviewer_and_restart_no_agent() -> None:
     its_token = {"ConfigMap consul-acl", "Secret consul-acl", "SecretPatch consul-agent-acl", "Stash consul"}
     changes = {"ConsulCluster consul", "Job consul-acl", "NetworkPolicy consul-servers"}
     for_sidecars = {f"{kind} consul-registration" for kind in ("ConfigMap", "Role", "RoleBinding")}
-    assert changed == reviewer | logout | its_token | changes | for_sidecars
+    assert changed == reviewer | logout | its_token | changes | for_sidecars | {"ConfigMap consul-hooks"}
     (reads,) = after.of_kind("ClusterRole")["consul-logout"]["rules"]
     assert (reads["resources"], reads["verbs"]) == (["pods"], ["get"])
     role = after.of_kind("ClusterRole")["consul-login"]

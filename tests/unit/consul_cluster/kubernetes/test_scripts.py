@@ -10,9 +10,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster import mesh_sidecar
-from consul_cluster.changes.update import update_of
 from consul_cluster.kubernetes.scripts import LIBRARY, in_sequence, read_program, with_library, without_comments
-from tests.support.graph import PEERS, SNAPSHOTS, declare, development, stash
+from tests.support.graph import EVERYTHING, declare, development, stash
 from tests.support.image import run_in_image
 from tests.support.scripts import write_program
 from tests.support.stack import PROJECT_DIR
@@ -83,14 +82,9 @@ def test_its_inputs_stand_at_its_top(program: Path) -> None:
 
 
 def test_every_pod_has_its_program_without_comments() -> None:
-    logins = {"client_namespaces": ("shop",), "service_logins": ("shop/web",), "mesh_namespaces": ("shop",)}
-    inputs = declare(development(**SNAPSHOTS, **logins, **PEERS, cluster_dns="coredns", team_rules=True)).inputs
-    others = declare(development(**logins, register_services=True, terminating_gateway=["db"])).inputs
-    turned_off = declare(
-        development(),
-        stash("consul", {**update_of("consul", development(), {}).record, "usedAddOns": ["mesh", "catalog"]}),
-    ).inputs
-    texts = "".join(text for resource in (*inputs.values(), others, turned_off) for text in strings(resource))
+    inputs = declare(development(**EVERYTHING)).inputs
+    turned_off = declare(development(), stash("consul", inputs["Stash consul"]["input"])).inputs
+    texts = "".join(strings([inputs, turned_off]))
     texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
     texts += "".join(strings(mesh_sidecar(namespace="consul", image="consul", transparent=True).init_containers))
     assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []

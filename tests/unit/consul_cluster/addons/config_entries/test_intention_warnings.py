@@ -28,6 +28,11 @@ def pod(account: str, annotation: str = "consul-cluster/port") -> dict[str, Any]
     return {"metadata": {"annotations": {annotation: ""}}, "spec": {"serviceAccountName": account}}
 
 
+def allow_seconds(monkeypatch, seconds):
+    monkeypatch.setattr(live_cluster, "WARNING_SECONDS", seconds)
+    monkeypatch.setattr("consul_cluster.addons.catalog.annotated_services.WARNING_SECONDS", seconds)
+
+
 @pytest.fixture(autouse=True)
 def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the log of a `kubectl` that finds the services web and orders, in a preview."""
@@ -36,8 +41,7 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     write_program(tmp_path, "kubectl", f"{nodes}; [ $1 = config ] || echo \"$*\" >>{tmp_path}/calls; echo '{items}'")
     monkeypatch.setenv("PATH", str(tmp_path))
     # On a busy machine, even this script can take a second.
-    monkeypatch.setattr(live_cluster, "WARNING_SECONDS", 30)
-    monkeypatch.setattr("consul_cluster.addons.catalog.annotated_services.WARNING_SECONDS", 30)
+    allow_seconds(monkeypatch, 30)
     monkeypatch.delenv("PULUMI_OPTION_REFRESH", raising=False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     return tmp_path / "calls"
@@ -109,7 +113,7 @@ def test_without_a_cluster_there_is_one_warning(
     calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
 ) -> None:
     write_program(calls.parent, "kubectl", program)
-    monkeypatch.setattr(live_cluster, "_WARNING_SECONDS", 1)
+    allow_seconds(monkeypatch, 1)
     started = time.monotonic()
     (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
     assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning

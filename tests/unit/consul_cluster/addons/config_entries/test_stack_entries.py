@@ -84,7 +84,7 @@ def test_entries_that_would_not_fit_the_config_map_are_refused() -> None:
 def test_entries_change_only_the_acl_job() -> None:
     before, after = declare(development()), declare(development(intentions={"db": ["web"]}, mesh_access_logs=True))
     changed = {name for name, inputs in after.inputs.items() if before.inputs.get(name) != inputs}
-    assert changed - {"Job consul-acl"} == {"ConsulCluster consul", "ConfigMap consul-acl"}
+    assert changed - {"Job consul-acl"} == {"ConsulCluster consul", "ConfigMap consul-acl", "Stash consul"}
 
 
 def test_peers_restart_no_agent() -> None:

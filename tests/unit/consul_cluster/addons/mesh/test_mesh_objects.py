@@ -5,6 +5,7 @@ from typing import Any
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.mesh.mesh_objects import mesh_policy, open_ports_policy
 from consul_cluster.basics.naming import Naming
+from tests.support.add_ons import added
 from tests.support.graph import declare, development
 
 MESH = {"client_namespaces": ("shop", "bank"), "register_pods": True, "mesh_namespaces": ("shop",)}
@@ -79,3 +80,12 @@ def test_the_rules_sync_reads_config_maps_only_in_the_mesh():
     assert {name: role["metadata"]["namespace"] for name, role in roles.items()} == {
         "Role consul-rules-sync-shop": "shop"
     }
+
+
+def test_xds_load_balancing_is_off_with_a_mesh_if_consul_knows_the_key() -> None:
+    def defaults(version, *mesh):
+        pods = {"client_namespaces": ("shop",), "register_pods": True, "mesh_namespaces": mesh}
+        return added(development(image=f"hashicorp/consul:{version}", **pods)).server_defaults
+
+    assert defaults("1.21.1", "shop") == {"performance": {"enable_xds_load_balancing": False}}
+    assert defaults("1.21.0", "shop") == defaults("1.21.1") == {}

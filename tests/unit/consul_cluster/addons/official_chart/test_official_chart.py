@@ -24,7 +24,7 @@ def files(**changes: Any) -> dict[str, str]:
 
 def test_the_setting_adds_a_secret_in_the_charts_namespace_and_restarts_no_pod() -> None:
     before, after = declare(production()).inputs, declare(production(**CHART)).inputs
-    assert after.keys() - before.keys() == OWN
+    assert after.keys() - before.keys() == OWN | {"ConfigMap consul-hooks"}
     assert after["Namespace consul-chart"]["metadata"] == {"name": "gateways"}
     for name in ("Secret consul-chart", "SecretPatch consul-chart"):
         assert after[name]["metadata"]["namespace"] == "gateways"
