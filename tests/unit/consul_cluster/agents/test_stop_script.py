@@ -150,13 +150,13 @@ def test_without_a_leader_it_stops_sooner(tmp_path: Path, answers: str, seconds:
 def test_the_wait_for_an_election_begins_with_the_last_answer(tmp_path: Path) -> None:
     servers = [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)]
     write_state(tmp_path, servers)
-    assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 8 ]") == ([], 16)
+    assert run(tmp_path, 0, False, elected=f"[ $(wc -l < {tmp_path}/ticks) -lt 9 ]") == ([], 16)
 
 
 @pytest.mark.parametrize("gone", ["2", "[12]"], ids=["one", "two"])
 def test_a_server_waits_for_the_others_to_come_back(tmp_path: Path, gone: str) -> None:
     write_state(tmp_path, [autopilot_server(n, "voter" if n else "leader", healthy=n == 0) for n in range(3)])
-    answers, elected = f"case $name in consul-{gone}) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 2 ]"
+    answers, elected = f"case $name in consul-{gone}) exit 7 ;; esac", f"[ $(wc -l < {tmp_path}/ticks) -lt 3 ]"
     assert run(tmp_path, 0, False, answers=answers, elected=elected) == ([], 10)
 
 
