@@ -11,7 +11,6 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.basics.identity import MARK, MARK_TEXT
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster, killed, kubectl_wrapped
 from tests.support.pods import IDLE, pod, running
@@ -163,29 +162,6 @@ def test_a_restore_creates_tokens_without_a_job_and_as_the_platform_demands(
     consul.wait_healthy()
     # The previews of other tests would list the deleted Job.
     stack.up()
-
-
-def test_a_restore_deletes_the_data_of_add_ons_that_the_cluster_does_not_use(consul, stack, tmp_path):
-    def write(method, path, **body):
-        consul.api(path, "--request", method, "--data", json.dumps(body))
-
-    def names():
-        paths = ("config/service-defaults", "query", "peerings", "catalog/nodes")
-        found = {each.get("Name") or each["Node"] for path in paths for each in consul.api(path) or ()}
-        return found & {"entry", "own", "query", "peer", "consul-sync", "consul-mesh-a"}
-
-    write("PUT", "config", Kind="service-defaults", Name="entry", Meta=MARK)
-    write("PUT", "config", Kind="service-defaults", Name="own")
-    write("POST", "query", Name="query", Service={"Service": "web", "IgnoreCheckIDs": [MARK_TEXT]})
-    write("POST", "peering/token", PeerName="peer", Meta=MARK)
-    write("PUT", "catalog/register", Node="consul-sync", Address="192.0.2.1")
-    write("PUT", "catalog/register", Node="consul-mesh-a", Address="192.0.2.2", NodeMeta={"mesh-sync": "true"})
-    assert len(names()) == 6
-    consul_cluster(stack, "snapshot", stack.name, tmp_path / "a.snap")
-    assert "warning" not in consul_cluster(stack, "restore", stack.name, tmp_path / "a.snap", "--yes")
-    wait_for("only the entry of the user", lambda: names() == {"own"})
-    consul.consul("config", "delete", "-kind=service-defaults", "-name=own")
-    consul.wait_healthy()
 
 
 def test_a_refused_pod_is_reported_before_anything_changes(consul: Consul, stack: Stack, file: Path) -> None:

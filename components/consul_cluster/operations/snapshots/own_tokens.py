@@ -38,14 +38,14 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
         return
     template = _acl_job(server, cluster)["spec"]["template"]
     container = template["spec"]["containers"][0]
-    declared, other_steps = _declared(server, template), _other_steps(server, container)
+    declared, steps = _declared(server, template), other_steps(server, container)
     with temporary_pod(server, cluster.naming.acl, template) as pod:
 
         def create() -> None:
             if refused := pod.run(_RUN_JOB, *container["command"]):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
                 print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
-            for step in other_steps:
+            for step in steps:
                 if refused := pod.run(_RUN_JOB, *step):
                     remedy = "This stack declares none: delete them with consul config delete"
                     print(f"warning: the snapshot's entries stay. {refused}{remedy}", flush=True)
@@ -66,7 +66,7 @@ def _acl_job(server: Server, cluster: RecordedCluster) -> Mapping[str, Any]:
     return json.loads(found) if found else cluster.acl_job
 
 
-def _other_steps(server: Server, container: Mapping[str, Any]) -> list[list[str]]:
+def other_steps(server: Server, container: Mapping[str, Any]) -> list[list[str]]:
     """Return the commands that delete a snapshot's data of the add-ons that this cluster has never used.
 
     The ACL Job lacks their steps. That of an earlier version has all steps, and no list of add-ons.
