@@ -1,6 +1,4 @@
-"""The stack gets its remaining features. A second stack becomes a peer, and the mesh fails over to it."""
-
-from concurrent.futures import ThreadPoolExecutor
+"""A second stack becomes a peer, and the mesh fails over to it. Then the stack gets its remaining features."""
 
 import pytest
 
@@ -30,20 +28,16 @@ def west(cluster, stack, tmp_path_factory):
     folder = tmp_path_factory.mktemp("west")
     west = Site(Stack(folder, "west", cluster.kubeconfig, backend=stack.backend), cluster, stack.name)
     west.stack.configure(with_mesh({"environment": "development", "namespace": "west", "storageNodes": ["node-1"]}))
-    stack.configure(stack.settings | REMAINING_FEATURES)
-    with ThreadPoolExecutor() as pool:
-        completion = pool.submit(stack.up)
-        west.update(
-            serverReplicas=1,
-            clientReplicas=1,
-            clientNamespaces=[west.apps.namespace],
-            meshNamespaces=[west.apps.namespace],
-            teamRules=True,
-            serviceLogins=[f"{west.apps.namespace}/back"],
-            peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
-            intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
-        )
-        completion.result()
+    west.update(
+        serverReplicas=1,
+        clientReplicas=1,
+        clientNamespaces=[west.apps.namespace],
+        meshNamespaces=[west.apps.namespace],
+        teamRules=True,
+        serviceLogins=[f"{west.apps.namespace}/back"],
+        peers={stack.name: {"namespace": stack.settings["namespace"], "exports": [*STORES.values()]}},
+        intentions={store: [f"{stack.name}/caller"] for store in STORES.values()},
+    )
     with running_stores(west.apps, replicas=1):
         assert "warning" not in consul_cluster(stack, "peer", stack.name, "west")
         yield west
@@ -55,16 +49,6 @@ def test_the_peer_finds_the_exported_service(west, apps):
     wait_for("instances at the peer", lambda: west.imported("app") == addresses)
 
 
-def test_a_call_passes_both_gateways_to_a_service_that_comes_later(west, mesh):
-    mesh.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
-    wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.e2e").startswith("cart-"))
-
-
-def test_a_teams_rule_lets_a_transparent_proxy_call(west):
-    with running(west.apps, rules("back", allowing("back", "front"))), running_example(west.apps, "transparent-proxy"):
-        wait_for("answer", lambda: call(west.apps, "deployment/front", "back:9080").startswith("back-"))
-
-
 def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
     here = Site(stack, cluster, west.stack.name)
     wait_for("gateways", lambda: all(len(here.imported(f"{store}-sidecar-proxy")) == 2 for store in STORES.values()))
@@ -73,10 +57,22 @@ def test_the_mesh_fails_over_to_the_peer(cluster, stack, west, mesh):
         wait_for("end of the stores", lambda: "store" not in mesh.kubectl("get", "pods"))
 
 
+def test_a_teams_rule_lets_a_transparent_proxy_call(west):
+    with running(west.apps, rules("back", allowing("back", "front"))), running_example(west.apps, "transparent-proxy"):
+        wait_for("answer", lambda: call(west.apps, "deployment/front", "back:9080").startswith("back-"))
+
+
 def test_the_watch_of_a_quiet_mesh_lasts(west):
     # Each watch empties this file. One that the API server gives up ends after 3 s, and costs two more rounds.
     age = ("sh", "-c", 'echo $(($(date +%s) - $(stat -c %Y "$WORK/watch.error")))')
     wait_for("a watch of 7 s", lambda: int(west.consul.run("deployment/consul-mesh-sync", *age)) >= 7)
+
+
+def test_a_call_passes_both_gateways_to_a_service_that_comes_later(stack, mesh):
+    stack.configure(stack.settings | REMAINING_FEATURES)
+    stack.up()
+    mesh.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
+    wait_for("answer", lambda: call(mesh, "caller", "consul-door-gateway.e2e").startswith("cart-"))
 
 
 def test_the_journey_leaves_no_problem_and_no_drift(stack, west):
