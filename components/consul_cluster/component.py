@@ -52,7 +52,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         add_ons = AddOns()
         added = add_ons.contribute(naming, declared, update)
         check_declaration(naming, declared, update, added, now)
-        live = read_live_cluster(naming, declared, update, added, opts)
+        live = read_live_cluster(declared, update, added, opts)
         depends = bool(opts.depends_on)
         # The volumes are part of the update's record.
         settings = with_storage(declared, update, live.platform, depends=depends)

@@ -43,8 +43,7 @@ def quick_clock(folder: Path) -> None:
     write_program(folder, "sleep", f"now=$(({skipped} + ${{1%.*}})); echo $now >{folder}/skipped; exec /bin/sleep 0.1")
 
 
-def install_hook(folder: Path, name: str, text: str) -> dict[str, str]:
-    """Write an add-on's program for the agents' containers, and return the variable by which they find it."""
+def install_hook(folder: Path, name: str, text: str) -> None:
+    """Write an add-on's program for the agents' containers into the folder hooks."""
     (folder / "hooks").mkdir(exist_ok=True)
     (folder / "hooks" / name).write_text(text)
-    return {"CONSUL_HOOKS_DIR": str(folder / "hooks")}

@@ -11,7 +11,6 @@ from typing import TypeVar
 
 import pulumi
 
-from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import WARNING_SECONDS, Contribution
@@ -38,7 +37,7 @@ class LiveCluster:
 
 
 def read_live_cluster(
-    naming: Naming, settings: CoreSettings, update: Update, added: Contribution, opts: pulumi.ResourceOptions
+    settings: CoreSettings, update: Update, added: Contribution, opts: pulumi.ResourceOptions
 ) -> LiveCluster:
     """Ask the cluster of the component's provider."""
     apis = [api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types]

@@ -132,7 +132,7 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
 
     async def upgrade_from(tag: str) -> tuple[list[Any], list[str]]:
         update = Update(confirmed={"image": consul(tag)})
-        live = read_live_cluster(NAMING, settings, update, added(settings, update), pulumi.ResourceOptions())
+        live = read_live_cluster(settings, update, added(settings, update), pulumi.ResourceOptions())
         return [*live.problems], [*live.warnings]
 
     assert asyncio.run(upgrade_from("2.1.0")) == ([], [])

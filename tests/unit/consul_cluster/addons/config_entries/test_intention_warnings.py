@@ -13,7 +13,6 @@ from consul_cluster.addons.catalog.annotated_services import annotated_services
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.addons.config_entries.intention_warnings import unknown_service_warnings
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.checks import live_cluster
 from tests.support.add_ons import added
@@ -52,9 +51,7 @@ def warnings(**changes: Any) -> list[str]:
 
     async def read() -> live_cluster.LiveCluster:
         update = Update(types=frozenset([MUTATING_POLICIES.resource_type]))
-        return live_cluster.read_live_cluster(
-            Naming("consul", "consul"), settings, update, added(settings), pulumi.ResourceOptions()
-        )
+        return live_cluster.read_live_cluster(settings, update, added(settings), pulumi.ResourceOptions())
 
     return [*asyncio.run(read()).warnings]
 
