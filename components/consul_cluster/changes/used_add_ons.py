@@ -15,7 +15,7 @@ USED_VARIABLE = "USED_ADD_ONS"
 
 
 class UsedAddOns(NamedTuple):
-    """The names in the last record, or the traces in the state of an earlier format. With `unknown`, all count."""
+    """The add-ons' names, or their traces in the state of an earlier format. With `unknown`, all count."""
 
     names: frozenset[str] = frozenset()
     unknown: bool = False
@@ -30,17 +30,24 @@ class UsedAddOns(NamedTuple):
 
 
 def used_add_ons(naming: Naming, record: Mapping[str, Any], state: State) -> UsedAddOns:
-    """Return what the last `record`, or else the ACL Job in the state, says about the add-ons."""
-    if USED_ADD_ONS in record:
-        return UsedAddOns(frozenset(record[USED_ADD_ONS]))
-    files = next(objects_in(state, "kubernetes:core/v1:ConfigMap", naming.acl, naming.namespace), None)
-    if files is None:
-        return UsedAddOns()
-    for job in objects_in(state, "kubernetes:batch/v1:Job", naming.acl, naming.namespace):
-        pod = job["spec"]["template"]["spec"]
-        mounted = [volume["configMap"]["name"] for volume in pod["volumes"] if "configMap" in volume]
-        if job.get("status", {}).get("succeeded") and files["metadata"]["name"] in mounted:
-            variables = (each["name"] for each in pod["containers"][0]["env"] if each.get("value"))
-            return UsedAddOns(frozenset([*files["data"], *variables]))
+    """Return what the last `record` and the ACL Job in the state say about the add-ons.
+
+    The Job knows more than the record after an update that has left the record out, and after an adoption.
+    """
+    job, files = (
+        next(objects_in(state, kind, naming.acl, naming.namespace), dict[str, Any]())
+        for kind in ("kubernetes:batch/v1:Job", "kubernetes:core/v1:ConfigMap")
+    )
+    pod = job.get("spec", {}).get("template", {}).get("spec", {})
+    variables = {
+        each["name"]: each.get("value", "")
+        for container in pod.get("containers", ())
+        for each in container.get("env", ())
+    }
+    if USED_ADD_ONS in record or USED_VARIABLE in variables:
+        return UsedAddOns(frozenset([*record.get(USED_ADD_ONS, ()), *variables.get(USED_VARIABLE, "").split()]))
+    mounted = [volume["configMap"]["name"] for volume in pod.get("volumes", ()) if "configMap" in volume]
+    if files and files["metadata"]["name"] in mounted and job.get("status", {}).get("succeeded"):
+        return UsedAddOns(frozenset([*files["data"], *filter(variables.get, variables)]))
     # The last update may have turned an add-on off, and ended before its Job had cleaned up.
-    return UsedAddOns(unknown=True)
+    return UsedAddOns(unknown=bool(record.get("aclEnabled")))

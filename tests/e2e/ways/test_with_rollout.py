@@ -8,7 +8,17 @@ from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_PRODUCTION
 from tests.support.stack import Stack
-from tests.support.ways import PROGRAM, WAYS, check_outputs, crashing, failed_update, hurried, nothing_lost, save_plan
+from tests.support.ways import (
+    FLAGS,
+    PROGRAM,
+    WAYS,
+    check_outputs,
+    crashing,
+    failed_update,
+    hurried,
+    nothing_lost,
+    save_plan,
+)
 from tests.support.writes import writes
 from tools.devcluster.faults import kill
 
@@ -72,6 +82,16 @@ def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul
     assert [*stack.outputs()["serviceTokens"]] == ["shop"]
     stack.up()
     check_outputs(stack, consul)
+
+
+def test_an_add_on_cleans_up_after_an_update_that_has_left_out_the_record(stack, consul):
+    assert "config_entries" not in stack.state.read_text(), "an earlier test has used the add-on"
+    with stack.configured(stack.settings | {"intentions": {"db": ["web"]}}):
+        stack.up(*FLAGS["--exclude"])
+    assert "Allowed" in consul.consul("intention", "check", "web", "db")
+    stack.up()
+    assert "Denied" in consul.consul("intention", "check", "web", "db", check=False)
+    stack.preview("--expect-no-changes")
 
 
 def test_a_failed_acl_job_deletes_nothing(stack, consul, changed):

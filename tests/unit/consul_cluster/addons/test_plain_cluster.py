@@ -119,3 +119,20 @@ def of_format_5(files=(), variables=None, succeeded=1, mounted="consul-acl-1"):
 )
 def test_the_acl_job_of_an_earlier_version_tells_what_was_used(traces, expected):
     assert steps(of_format_5(**traces)) == expected
+
+
+@pytest.mark.parametrize("kind", ["Job", "ConfigMap"])
+def test_all_add_ons_clean_up_if_an_earlier_version_has_lost_its_traces(kind):
+    assert steps({urn: each for urn, each in of_format_5().items() if f":{kind}::" not in urn}) == ALL_STEPS
+
+
+@pytest.mark.parametrize("succeeded", [0, 1])
+def test_an_add_on_that_only_the_job_lists_cleans_up(succeeded):
+    state = of_format_5(variables={"USED_ADD_ONS": "config_entries mesh"}, succeeded=succeeded)
+    assert steps(state) == ["apply_entries.sh", "remove_mesh.sh"]
+    assert steps(state | recorded(**PEERS)) == ["apply_entries.sh", "apply_peers.sh", "remove_mesh.sh"]
+
+
+def test_a_job_that_is_not_refreshed_after_an_adoption_lists_nothing():
+    job = in_state("kubernetes:batch/v1:Job", "consul-acl", {"metadata": {"namespace": "consul"}})
+    assert steps(recorded() | job) == []
