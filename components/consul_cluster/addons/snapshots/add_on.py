@@ -9,6 +9,7 @@ from pulumi_kubernetes.batch.v1 import Job
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.monitoring.alert_rule import HOUR_SECONDS, alert_rule
 from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
+from consul_cluster.addons.snapshots.schedules import NEVER_RUNS, never_runs
 from consul_cluster.addons.snapshots.snapshot_jobs import (
     SnapshotScripts,
     create_snapshot_cron_jobs,
@@ -82,7 +83,13 @@ def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
 
 def _rare_snapshots(settings: Settings) -> Iterator[str]:
     """Yield a warning if the schedules make the alert fire."""
-    if (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
+    schedules = {
+        "snapshotSchedule": settings.snapshot_schedule,
+        "snapshotTestSchedule": settings.snapshot_test_schedule,
+    }
+    if idle := [key for key, numbers in schedules.items() if never_runs(numbers)]:
+        yield from (f"{PROJECT}:{key}: {NEVER_RUNS}. Choose another day or month" for key in idle)
+    elif (hours := settings.snapshot_pause_hours) >= settings.snapshot_max_age_hours:
         yield (
             f"{PROJECT}:snapshotMaxAgeHours: up to {hours} hours pass between two snapshots, or two of their tests, so "
             f"an alert about their age would fire. Set {hours + 1} or more"

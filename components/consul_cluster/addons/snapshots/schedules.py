@@ -12,6 +12,8 @@ from cronsim import CronSim, CronSimError
 
 from consul_cluster.settings.problems import Refusal
 
+NEVER_RUNS = "it would never run: no such month has this day"
+
 _NICKNAMES = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
@@ -43,19 +45,28 @@ def schedule(text: str) -> str:
     # cronsim has one error for an invalid day and for a day that the months lack, so check the months apart.
     _runs(f"{minute} {hour} {day} * {weekday}")
     _runs(f"* * * {month} *")
-    if weekday == "*":
-        _runs(f"* * {day} {month} *", "it would never run: no such month has this day")
-    return f"{minute} {hour} {day} {month} {weekday}"
+    numbers = f"{minute} {hour} {day} {month} {weekday}"
+    # Existing stacks may have a schedule such as "0 0 31 2 */1", so that gets only a warning.
+    if weekday == "*" and never_runs(numbers):
+        raise Refusal(NEVER_RUNS)
+    return numbers
+
+
+def never_runs(numbers: str) -> bool:
+    """Return whether a schedule with valid fields has no date."""
+    try:
+        _runs(numbers)
+    except Refusal:
+        return True
+    return False
 
 
 def longest_pause(numbers: str) -> int:
     """Return the most hours between two runs of a schedule that `schedule` has returned, without the minutes."""
     _, hour, day, month, weekday = numbers.split()
     hours = sorted(_runs(f"0 {hour} * * *").hours)
-    try:
-        dates = _runs(f"0 0 {day} {month} {weekday}")
-    except Refusal:  # It never runs, such as "0 0 31 2 */1". The alerts still need a limit.
-        dates = _runs(f"0 0 * {month} *")
+    # The alerts need a limit even if it never runs.
+    dates = _runs(f"0 0 * {month} *" if never_runs(numbers) else f"0 0 {day} {month} {weekday}")
     runs = [each.toordinal() * 24 + start for each in takewhile(lambda each: each < _END, dates) for start in hours]
     return max(later - earlier for earlier, later in pairwise(runs))
 
@@ -74,7 +85,7 @@ def _without_seven(weekdays: str) -> str:
     return ",".join(parts)
 
 
-def _runs(numbers: str, *reason: str) -> CronSim:
+def _runs(numbers: str) -> CronSim:
     """Return the times at which Kubernetes runs a schedule. Raises Refusal if there are none, or it is invalid."""
     # Kubernetes refuses cronsim's L, W and #, and very long numbers.
     if re.search("[^0-9*,/ -]|[0-9]{3}", numbers):
@@ -85,7 +96,7 @@ def _runs(numbers: str, *reason: str) -> CronSim:
     try:
         return CronSim(f"{minute} {hour} {_days(day, '1-31')} {month} {_days(weekday, '0-6')}", _START)
     except CronSimError:
-        raise Refusal(*reason) from None
+        raise Refusal() from None
 
 
 def _days(field: str, whole: str) -> str:

@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 
 from consul_cluster.addons.snapshots.schedules import longest_pause, schedule
 from consul_cluster.settings.problems import Refusal
+from tests.support.add_ons import added
+from tests.support.graph import SNAPSHOTS, development
 
 
 @pytest.mark.parametrize(
@@ -69,6 +71,15 @@ def test_a_schedule_without_a_date_is_refused(text: str) -> None:
 )
 def test_the_longest_pause_of_a_schedule(text: str, hours: int) -> None:
     assert longest_pause(schedule(text)) == hours
+
+
+@pytest.mark.parametrize("text", ["0 0 31 2 */1", "0 0 31 apr 1,*"])
+@pytest.mark.parametrize(
+    ("field", "key"), [("snapshot_schedule", "snapshotSchedule"), ("snapshot_test_schedule", "snapshotTestSchedule")]
+)
+def test_an_accepted_schedule_without_a_date_gets_a_warning(field, key, text):
+    (warning,) = added(development(**SNAPSHOTS | {field: text})).warnings
+    assert f"{key}: it would never run" in warning
 
 
 @st.composite
