@@ -61,8 +61,13 @@ wait_to_start() {
 
 # `run_hooks EVENT`: run the programs that add-ons have for an event, one after the other. Their failures are ignored.
 run_hooks() {
-    local hook
-    for hook in "${CONSUL_HOOKS_DIR-}/$1".*; do [ ! -e "$hook" ] || { sh "$hook" & wait $!; }; done
+    local hook seconds=40
+    for hook in "${CONSUL_HOOKS_DIR-}/$1".*; do
+        [ -e "$hook" ] || continue
+        timeout "$seconds" sh "$hook" &
+        # BusyBox's timeout exits with 143, and GNU's with 124.
+        wait $! || case $? in 124 | 143) echo "The hook $hook did not end within $seconds s, and was stopped." ;; esac
+    done
 }
 
 # `pick JSON [OPTION…] FILTER`: run jq on a text.

@@ -142,6 +142,14 @@ def test_the_hooks_run_before_the_agent_even_if_one_fails(tmp_path: Path) -> Non
     assert calls(tmp_path) == [QUESTION, "client-start.a", "client-start.b", AGENT]
 
 
+@pytest.mark.parametrize("timeout", ["image/timeout", "/usr/bin/timeout"], ids=["BusyBox", "GNU"])
+def test_the_agent_starts_after_a_hook_that_hangs(tmp_path, timeout):
+    install_hook(tmp_path, "client-start.a", "exec /bin/sleep 60")
+    write_program(tmp_path, "timeout", f'shift; exec {tmp_path / timeout} 1 "$@"')
+    assert "client-start.a did not end within 40 s" in output(start(tmp_path, "exit 0"))
+    assert calls(tmp_path) == [QUESTION, AGENT]
+
+
 def test_it_stops_at_once_during_a_hook(tmp_path: Path) -> None:
     install_hook(tmp_path, "client-start.a", f"echo hook >> {tmp_path}/calls; exec /bin/sleep 60")
     process = start(tmp_path, "exit 0")
