@@ -5,11 +5,12 @@ from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any, NamedTuple, cast
 
+from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import ACL_DIR
 from consul_cluster.kubernetes.connections import Connection
 from consul_cluster.kubernetes.platform import Api
-from consul_cluster.settings import Problem
+from consul_cluster.settings import CoreSettings, Problem
 
 WARNING_SECONDS = 0.95
 """How long to wait for an answer that can only cause a warning. It takes a moment to end kubectl."""
@@ -101,3 +102,8 @@ def combined(contributions: Iterable[Contribution]) -> Contribution:
             more = getattr(contribution, name)
             values[name] = (*cast("Any", value), *more) if isinstance(value, tuple) else value | more
     return Contribution(**values)
+
+
+def all_workloads(naming: Naming, settings: CoreSettings, added: Contribution) -> list[str]:
+    """Return the names of the core's Jobs and CronJobs, and of the add-ons' workloads."""
+    return [*naming.jobs(acl=settings.acl_enabled, logins=settings.has_logins), *added.workloads]

@@ -21,7 +21,7 @@ from consul_cluster.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.consul.agent_config import ACL_DIR, MANAGEMENT_DIR, RELOAD_MINUTES, servers_url
-from consul_cluster.contribution import Contribution
+from consul_cluster.contribution import STEP_FILES_DIR, Contribution
 from consul_cluster.engine.order import known_after
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.login_reviewer import create_reviewer
@@ -97,10 +97,8 @@ def create_acl_job(
         mounts=[
             MANAGEMENT_MOUNT,
             TEMPORARY_MOUNT,
-            *(
-                VolumeMountArgsDict(name=name, mount_path=f"{ACL_DIR}/{name}", read_only=True)
-                for name in (*secrets, "policies")
-            ),
+            *(VolumeMountArgsDict(name=name, mount_path=f"{ACL_DIR}/{name}", read_only=True) for name in secrets),
+            VolumeMountArgsDict(name="policies", mount_path=STEP_FILES_DIR, read_only=True),
         ],
     )
     return [create_job(cluster.naming.acl, cluster, files, script, opts)]

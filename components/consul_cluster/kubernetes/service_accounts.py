@@ -12,11 +12,10 @@ from consul_cluster.kubernetes.metadata import with_extra
 
 
 def create_service_accounts(
-    cluster: Cluster, others: Sequence[str], opts: pulumi.ResourceOptions
+    cluster: Cluster, workloads: Sequence[str], opts: pulumi.ResourceOptions
 ) -> Sequence[ServiceAccount]:
-    """Create the ServiceAccounts of servers, clients, Jobs and `others`. A pod gets no token unless it asks."""
+    """Create the ServiceAccounts of servers, clients and `workloads`. A pod gets no token unless it asks."""
     naming, settings = cluster.naming, cluster.settings
-    jobs = naming.jobs(acl=settings.acl_enabled, logins=settings.has_logins)
     return [
         ServiceAccount(
             name,
@@ -24,7 +23,7 @@ def create_service_accounts(
             automount_service_account_token=False,
             opts=opts,
         )
-        for name in (naming.name, naming.clients, *jobs, *others)
+        for name in (naming.name, naming.clients, *workloads)
     ]
 
 
