@@ -104,6 +104,6 @@ def combined(contributions: Iterable[Contribution]) -> Contribution:
     return Contribution(**values)
 
 
-def all_workloads(naming: Naming, settings: CoreSettings, added: Contribution) -> list[str]:
+def workload_names(naming: Naming, settings: CoreSettings, added: Contribution) -> list[str]:
     """Return the names of the core's Jobs and CronJobs, and of the add-ons' workloads."""
     return [*naming.jobs(acl=settings.acl_enabled, logins=settings.has_logins), *added.workloads]

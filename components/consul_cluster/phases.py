@@ -23,7 +23,7 @@ from consul_cluster.changes.guard import ServersGuard, create_guard, mark_health
 from consul_cluster.changes.update import Update
 from consul_cluster.changes.used_add_ons import USED_ADD_ONS
 from consul_cluster.consul.acl_tokens import Token, all_tokens
-from consul_cluster.contribution import Contribution, all_workloads
+from consul_cluster.contribution import Contribution, workload_names
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.jobs.acl_job import create_acl_job
@@ -153,7 +153,7 @@ def lay_foundation(
     acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, added.acl_steps, opts)
     create_disruption_budgets(cluster, opts)
     steps.done(
-        *create_service_accounts(cluster, all_workloads(cluster.naming, settings, added), opts),
+        *create_service_accounts(cluster, workload_names(cluster.naming, settings, added), opts),
         *create_network_policies(cluster, added, opts),
         *fill_secrets(cluster, files, authority, certificates, keys, opts),
     )

@@ -245,7 +245,7 @@ def _new_key(name: str, what: str, way: str, compared: Comparison) -> Iterator[F
             yield Found(
                 f"This change would replace {what}",
                 way=f"Keep it. If others may know it, {way}. If the state already has a new key, import the state of "
-                "the version before: pulumi stack export --version, pulumi stack import",
+                "the version before: pulumi stack export --version N, then pulumi stack import",
             )
 
 

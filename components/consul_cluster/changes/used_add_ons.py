@@ -48,6 +48,7 @@ def used_add_ons(naming: Naming, record: Mapping[str, Any], state: State) -> Use
         return UsedAddOns(frozenset([*record.get(USED_ADD_ONS, ()), *variables.get(USED_VARIABLE, "").split()]))
     mounted = [volume["configMap"]["name"] for volume in pod.get("volumes", ()) if "configMap" in volume]
     if files and files["metadata"]["name"] in mounted and job.get("status", {}).get("succeeded"):
-        return UsedAddOns(frozenset([*files["data"], *filter(variables.get, variables)]))
+        return UsedAddOns(frozenset([*files["data"], *(name for name, value in variables.items() if value)]))
     # The last update may have turned an add-on off, and ended before its Job had cleaned up.
+    # A new cluster, or one without ACLs, has never had this Job.
     return UsedAddOns(unknown=bool(record.get("aclEnabled")))

@@ -60,6 +60,7 @@ wait_to_start() {
 }
 
 # `run_hooks EVENT`: run the programs that add-ons have for an event, one after the other. Their failures are ignored.
+# The time limit must exceed the longest hook's 30 s, and leave a stopping server time to hand over.
 run_hooks() {
     local hook seconds=40
     for hook in "${CONSUL_HOOKS_DIR-}/$1".*; do

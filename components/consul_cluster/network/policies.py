@@ -18,7 +18,7 @@ from consul_cluster.consul.agent_config import (
     SERVER_RPC_PORT,
     SERVER_TLS_PORTS,
 )
-from consul_cluster.contribution import Contribution, all_workloads
+from consul_cluster.contribution import Contribution, workload_names
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.connections import (
     ANYBODY,
@@ -62,7 +62,7 @@ def allowed_connections(naming: Naming, settings: CoreSettings, added: Contribut
     agents, servers, clients = agent_pods(naming), agent_pods(naming, SERVER), agent_pods(naming, CLIENT)
     preflight, health = workload_pods(naming, naming.preflight), workload_pods(naming, naming.health)
     acl = workload_pods(naming, naming.acl) if settings.acl_enabled else []
-    every_pod = [*agents, *workload_pods(naming, *all_workloads(naming, settings, added))]
+    every_pod = [*agents, *workload_pods(naming, *workload_names(naming, settings, added))]
     members = [*agents, *in_addresses(settings.outside_agents.values())]
     other_projects, nodes = in_namespaces(settings.client_namespaces), in_addresses(settings.node_addresses)
 
@@ -114,7 +114,7 @@ def policy_specs(naming: Naming, settings: CoreSettings, added: Contribution) ->
         f"{naming.name}-agents": naming.labels(),
         f"{naming.name}-servers": naming.labels(SERVER),
         f"{naming.name}-clients": naming.labels(CLIENT),
-        **{job: naming.workload_labels(job) for job in all_workloads(naming, settings, added)},
+        **{job: naming.workload_labels(job) for job in workload_names(naming, settings, added)},
     }
     return {name: _spec(labels, connections) for name, labels in pods.items()}
 

@@ -147,7 +147,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
             minutes=5,
             severity="warning",
             summary=f"the certificate that the servers gave {{{{ $labels.pod }}}} {ends}, and there is no new one",
-            action=f"Look at `kubectl -n {naming.namespace} logs {{{{ $labels.pod }}}}`; a new pod asks anew.",
+            action=f"Look at `kubectl -n {naming.namespace} logs {{{{ $labels.pod }}}}`, then delete the pod.",
             page="docs/reference/agent/configuration-file/encryption",
         )
     yield alert_rule(
@@ -157,7 +157,7 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
         minutes=5,
         severity="warning",
         summary=f"the CA by which the servers sign the clients' certificates {ends}",
-        action="Rotate it: `consul connect ca set-config` with another key's type or length.",
+        action="Rotate it: `consul connect ca set-config` with another key type or length.",
         page="commands/connect/ca",
     )
 

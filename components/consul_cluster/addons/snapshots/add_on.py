@@ -82,7 +82,7 @@ def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
 
 
 def _rare_snapshots(settings: Settings) -> Iterator[str]:
-    """Yield a warning if the schedules make the alert fire."""
+    """Yield a warning if a schedule never runs, or so rarely that the alert fires."""
     schedules = {
         "snapshotSchedule": settings.snapshot_schedule,
         "snapshotTestSchedule": settings.snapshot_test_schedule,

@@ -46,7 +46,7 @@ def schedule(text: str) -> str:
     _runs(f"{minute} {hour} {day} * {weekday}")
     _runs(f"* * * {month} *")
     numbers = f"{minute} {hour} {day} {month} {weekday}"
-    # Existing stacks may have a schedule such as "0 0 31 2 */1", so that gets only a warning.
+    # Refuse only the weekday *. Existing stacks may have "0 0 31 2 */1", which gets a warning.
     if weekday == "*" and never_runs(numbers):
         raise Refusal(NEVER_RUNS)
     return numbers
@@ -65,7 +65,7 @@ def longest_pause(numbers: str) -> int:
     """Return the most hours between two runs of a schedule that `schedule` has returned, without the minutes."""
     _, hour, day, month, weekday = numbers.split()
     hours = sorted(_runs(f"0 {hour} * * *").hours)
-    # The alerts need a limit even if it never runs.
+    # The alerts need a limit even if the schedule never runs.
     dates = _runs(f"0 0 * {month} *" if never_runs(numbers) else f"0 0 {day} {month} {weekday}")
     runs = [each.toordinal() * 24 + start for each in takewhile(lambda each: each < _END, dates) for start in hours]
     return max(later - earlier for earlier, later in pairwise(runs))
