@@ -166,7 +166,8 @@ devcluster: $(INSTALLED_FOR_TOOLS)
 
 .PHONY: started
 started: $(INSTALLED_FOR_TOOLS)
-	@$(VENV)/python $(MODULE) tools.devcluster.cli up --image "$$($(TOOLCHAIN) consul-image)"
+	@$(VENV)/python $(MODULE) tools.devcluster.cli up --image "$$($(TOOLCHAIN) consul-image)" \
+		--image "$$($(TOOLCHAIN) python-image)"
 
 .PHONY: current
 current: $(INSTALLED_FOR_TOOLS)

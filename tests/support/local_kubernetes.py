@@ -17,13 +17,14 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 @contextmanager
 def local_kubernetes(name: str, folder: Path, **options: Any) -> Generator[LocalKubernetes]:
-    """Create a cluster with the Consul image, and take it down at the end. `options` are those of `up`."""
+    """Create a cluster with the images that stacks need, and take it down at the end. `options` are those of `up`."""
     cluster = LocalKubernetes(name=name, state=folder)
     try:
         # A cluster looks for free ports before it uses them.
         with _one_at_a_time():
             cluster.up(**options)
         cluster.load_image(toolchain.consul_image())
+        cluster.load_image(toolchain.python_image())
         yield cluster
     finally:
         cluster.down()

@@ -27,6 +27,7 @@ __all__ = [
     "kubernetes_schemas",
     "part_folder",
     "pulumi_environment",
+    "python_image",
     "users_kubectl",
     "users_pulumi",
 ]
@@ -60,6 +61,11 @@ def consul_image(part: str = "consul-image") -> Path:
 def envoy_image() -> Path:
     """Return the archive of ENVOY_IMAGE, for `ctr images import`."""
     return _folder(parts.named("envoy-image")) / "envoy.tar"
+
+
+def python_image() -> Path:
+    """Return the archive of the image in which the syncs run, for `ctr images import`."""
+    return _folder(parts.named("python-image")) / "python.tar"
 
 
 def kubernetes_schemas(part: str = "kubernetes-schemas") -> Path:

@@ -27,6 +27,7 @@ from tools.toolchain import (
     maven_install,
     pip_install,
     pulumi_home,
+    python_archive,
 )
 from tools.toolchain.build_progress import Progress, Task
 from tools.toolchain.errors import ToolchainError
@@ -42,6 +43,7 @@ from tools.toolchain.part_kinds import (
     MavenPart,
     Part,
     PulumiHomePart,
+    PythonImagePart,
     PythonPart,
     SchemasPart,
 )
@@ -195,6 +197,8 @@ async def _make(part: Part, task: Task) -> None:
                 await asyncio.to_thread(consul_archive.make, part, to, task)
             case EnvoyImagePart():
                 await asyncio.to_thread(envoy_archive.make, part, to, task)
+            case PythonImagePart():
+                await asyncio.to_thread(python_archive.make, part, to, task)
             case SchemasPart():
                 await json_schemas.make(part, to, task, log)
             case PythonPart():

@@ -138,6 +138,12 @@ def envoy_image() -> None:
 
 
 @app.command()
+def python_image() -> None:
+    """Print the path of the archive of the container image in which the syncs run."""
+    print(toolchain.python_image())
+
+
+@app.command()
 def env() -> None:
     """Print `export` lines for a shell: eval "$(toolchain env)"."""
     for name, value in toolchain.pulumi_environment().items():

@@ -209,6 +209,20 @@ class EnvoyImagePart(Part):
 
 
 @dataclass(frozen=True)
+class PythonImagePart(Part):
+    """The archive of Python's container image."""
+
+    image: str = field(kw_only=True)
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield the recipe and the image's name."""
+        yield from super().ingredients()
+        yield self.image.encode()
+        for name in ("image_writer.py", "shared_libraries.py", "python_archive.py"):
+            yield (HERE / name).read_bytes()
+
+
+@dataclass(frozen=True)
 class SchemasPart(Part):
     """JSON schemas of Kubernetes' kinds, in the version of the part `module_of`."""
 

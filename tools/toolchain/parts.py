@@ -19,6 +19,7 @@ from tools.toolchain.part_kinds import (
     MavenPart,
     Part,
     PulumiHomePart,
+    PythonImagePart,
     PythonPart,
     SchemasPart,
 )
@@ -46,6 +47,8 @@ PROVISIONER_VERSION = "0.0.30"
 CERT_MANAGER_VERSION = "1.21.2"
 ENVOY_VERSION = "1.39.3"
 ENVOY_IMAGE = f"envoyproxy/envoy:v{ENVOY_VERSION}"
+PYTHON_IMAGE = "python:3.14.8-slim"
+"""The default image of the syncs. The local one has this name, but the Python of the machine's distribution."""
 RESTIC_VERSION = "0.18.1"
 VERSITYGW_VERSION = "1.8.0"
 PROVIDERS = {"kubernetes": "4.27.0", "random": "4.21.1", "tls": "5.2.3"}
@@ -165,6 +168,8 @@ CLUSTER = (
         version=CONSUL_VERSION,
         other_tag=DEFAULT_CONSUL_VERSION,
     ),
+    DebianPart("debian-python", packages=("python3",), closure=True),
+    PythonImagePart("python-image", needs=("debian-python", "debian"), image=PYTHON_IMAGE),
     _in_kubernetes_module("ingress", "./ingress", 1),
     _in_kubernetes_module(
         "network-policies", "sigs.k8s.io/kube-network-policies/cmd", 8, program="kube-network-policies"
@@ -298,6 +303,8 @@ PROGRAMS = (
     ),
     DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
     CondaPart("jaeger", makes=("jaeger-all-in-one",)),
+    # The version of the default image of the syncs.
+    CondaPart("conda-python"),
     PythonPart("patroni"),
     MavenPart("spring-cloud-consul"),
     GoPart("prometheus", makes=("prometheus",), cpu_seconds=150, tags=("remove_all_sd", "enable_consul_sd")),
