@@ -352,6 +352,10 @@ config:
   teamRules:
     description: Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and other config entries, for the services that `serviceLogins` reserves for their namespace
     default: false
+  syncImage:
+    type: string
+    description: The image in which the syncs run. Only a cluster with `registerServices`, `externalServices` or `meshNamespaces` pulls it
+    default: python:3.14.8-slim
   peers:
     description: The other Consul clusters with which this one shares services, by their names in DNS. `consul-cluster peer` then connects the two
     default: {}

@@ -10,6 +10,7 @@ from consul_cluster.addons.monitoring.settings import MonitoringSettings
 from consul_cluster.addons.official_chart.settings import ChartSettings
 from consul_cluster.addons.peering.settings import PeerSettings
 from consul_cluster.addons.snapshots.settings import SnapshotSettings
+from consul_cluster.addons.syncs.settings import SyncSettings
 from consul_cluster.addons.team_rules.settings import TeamRuleSettings
 from consul_cluster.settings import Problem
 
@@ -20,6 +21,7 @@ class Settings(
     DnsSettings,
     GatewaySettings,
     PeerSettings,
+    SyncSettings,
     TeamRuleSettings,
     MonitoringSettings,
     EntrySettings,

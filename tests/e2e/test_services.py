@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP
+from consul_cluster.addons.syncs.program.services.name_owners import MERGED_LOOKUP
 from tests.support.applications import account, application, instances, tried
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster

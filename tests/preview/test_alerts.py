@@ -29,6 +29,7 @@ MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("sho
 CA_EXPIRY = "1980-01-01T00:00:00Z"
 
 NOT_VOTING = {"ConsulServerNotVoting warning", "ConsulQuorumWithoutMargin critical", "ConsulServerDown warning"}
+STALLED = {"ConsulSyncStalled warning"}
 
 # The recording, the settings that matter, and the alerts that fire, by minutes after the start: "alert severity".
 CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
@@ -86,6 +87,11 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
         "merged_name",
         {"server_replicas": 1, "client_replicas": 0, "client_namespaces": ("shop",), "register_services": True},
         {13: set(), 18: {"ConsulNameInSeveralNamespaces warning"}, 27: set()},
+    ),
+    (
+        "stalled_sync",
+        {"server_replicas": 1, "client_replicas": 0, "client_namespaces": ("shop",), "register_services": True},
+        {19: set(), 25: set(), 29: STALLED, 35: set(), 47: STALLED, 52: STALLED},
     ),
     (
         "power_cut",

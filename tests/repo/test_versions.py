@@ -15,18 +15,22 @@ from packaging.utils import canonicalize_name
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import LOCAL_DISK_LABELS
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.engine.stack import OLDEST_ENGINE
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.addons import STORAGE_CLASS
 from tools.devcluster.node import LOCAL_DISK_LABEL
-from tools.toolchain.parts import DEFAULT_CONSUL_VERSION, PROVIDERS
+from tools.toolchain.parts import DEFAULT_CONSUL_VERSION, PROVIDERS, PYTHON_IMAGE
 
 
 def test_the_default_images_are_those_that_tests_run_on() -> None:
     assert Settings.model_fields["image"].default == f"hashicorp/consul:{DEFAULT_CONSUL_VERSION}"
     assert Settings.model_fields["envoy_image"].default == toolchain.ENVOY_IMAGE
     assert f"image: {toolchain.ENVOY_IMAGE}\n" in (PROJECT_DIR / "examples" / "mesh" / "ingress.yaml").read_text()
+    assert Settings.model_fields["sync_image"].default == PYTHON_IMAGE
+    version = ".".join(map(str, tag_version(PYTHON_IMAGE)))
+    assert f"\npython={version}=" in (PROJECT_DIR / "tools/toolchain/conda/conda-python.txt").read_text()
 
 
 def test_the_provisioners_storage_class_is_that_of_production() -> None:

@@ -15,6 +15,7 @@ from consul_cluster.addons.monitoring.add_on import Monitoring
 from consul_cluster.addons.official_chart.add_on import OfficialChart
 from consul_cluster.addons.peering.add_on import Peering
 from consul_cluster.addons.snapshots.add_on import Snapshots
+from consul_cluster.addons.syncs.add_on import Syncs
 from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
@@ -31,6 +32,7 @@ ADD_ONS: tuple[type[AddOn], ...] = (
     Snapshots,
     Monitoring,
     Peering,
+    Syncs,
     Catalog,
     Mesh,
     TeamRules,

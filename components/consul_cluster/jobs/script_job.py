@@ -38,7 +38,7 @@ class Script:
     The script must stop waiting for the cluster, and fail with a message, after
     `timeout_seconds`, which it gets as $TIMEOUT. Kubernetes ends the Job after `minutes`. `resources` are by default
     those of a client. The init containers `before` run first. With `calls_kubernetes`, the pod has the token of its
-    ServiceAccount. With `ready_files`, it is ready while all these files exist.
+    ServiceAccount.
     """
 
     command: Sequence[str]
@@ -50,7 +50,6 @@ class Script:
     volumes: Sequence[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     mounts: Sequence[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
     calls_kubernetes: bool = False
-    ready_files: Sequence[str] = ()
 
 
 def run_of(job: Job) -> pulumi.Output[str]:
@@ -65,6 +64,24 @@ def create_job(name: str, cluster: Cluster, files: AgentFiles, script: Script, o
     return awaited_job(name, metadata, waivers(cluster.settings), spec, script.minutes, opts)
 
 
+def create_check(
+    name: str,
+    cluster: Cluster,
+    container: ContainerArgsDict,
+    annotations: Mapping[str, str],
+    opts: pulumi.ResourceOptions,
+    advice: str = "",
+) -> Job:
+    """Create a Job whose one container needs no file and calls nobody. `advice` says what to do about its image."""
+    labels, settings = cluster.naming.workload_labels(name), cluster.settings
+    template: PodTemplateSpecArgsDict = {
+        "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
+        "spec": {**pod_spec(settings, name, [container], []), "restart_policy": "Never"},
+    }
+    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": labels}
+    return awaited_job(name, metadata, annotations, once(template, JOB_MINUTES), JOB_MINUTES, opts, advice)
+
+
 def awaited_job(
     name: str,
     metadata: ObjectMetaArgsDict,
@@ -72,6 +89,7 @@ def awaited_job(
     spec: JobSpecArgsDict,
     minutes: int,
     opts: pulumi.ResourceOptions,
+    advice: str = "",
 ) -> Job:
     """Create a Job that Kubernetes ends after `minutes`, and for which the update waits.
 
@@ -83,7 +101,7 @@ def awaited_job(
         custom_timeouts=pulumi.CustomTimeouts(create=f"{minutes + 1}m"),
         # Kubernetes allows no other way to change it, and Pulumi does not know this.
         replace_on_changes=["spec.podFailurePolicy"],
-        hooks=watch_job(name, minutes, opts),
+        hooks=watch_job(name, minutes, opts, advice),
     )
     return Job(
         name,
@@ -138,8 +156,6 @@ def script_pod(
         **script_container(settings.image, script.command, environment, script.resources or settings.client_resources),
         "volume_mounts": [TLS_MOUNT, *script.mounts],
     }
-    if script.ready_files:
-        container["readiness_probe"] = {"exec_": {"command": ["cat", *script.ready_files]}, "timeout_seconds": 5}
     pod: PodSpecArgsDict = {
         **pod_spec(settings, name, [container], [tls_volume(files.server_secret), *script.volumes]),
         "restart_policy": restart_policy,

@@ -19,15 +19,12 @@ TOKEN_WAIVER = {"checkov.io/skip3": "CKV_K8S_38=the pod exists to call Kubernete
 """The annotations for a pod that mounts the token of its ServiceAccount."""
 
 _NO_PROBE = "the pod serves nothing, and each of its calls has a time limit"
-LIVENESS_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}"}
-"""The annotations for a pod without a liveness probe that runs for good."""
-
-PROBE_WAIVER = LIVENESS_WAIVER | {"checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
+PROBE_WAIVER = {"checkov.io/skip4": f"CKV_K8S_8={_NO_PROBE}", "checkov.io/skip5": f"CKV_K8S_9={_NO_PROBE}"}
 """The annotations for a pod without probes that runs for good."""
 
 
-def waivers(settings: CoreSettings) -> dict[str, str]:
-    """Return the annotations for an object with a pod template.
+def waivers(settings: CoreSettings, image: str = "") -> dict[str, str]:
+    """Return the annotations for an object with a pod template. Its `image` is by default Consul's.
 
     https://github.com/zegl/kube-score#ignoring-a-test,
     https://www.checkov.io/2.Basics/Suppressing%20and%20Skipping%20Policies.html
@@ -36,6 +33,6 @@ def waivers(settings: CoreSettings) -> dict[str, str]:
         "kube-score/ignore": "container-image-pull-policy",
         "reason.kube-score/container-image-pull-policy": _PULL_POLICY,
     }
-    if "@" in settings.image:
+    if "@" in (image or settings.image):
         return kube_score
     return kube_score | {"checkov.io/skip1": f"CKV_K8S_15={_PULL_POLICY}", "checkov.io/skip2": f"CKV_K8S_43={_DIGEST}"}

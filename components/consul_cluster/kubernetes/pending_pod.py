@@ -12,7 +12,7 @@ import pulumi
 
 from consul_cluster.basics.identity import selector
 from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
-from consul_cluster.engine.hooks import resource_hook
+from consul_cluster.engine.hooks import resource_hook, unique_hook_name
 from consul_cluster.engine.output_values import hook_value
 from consul_cluster.kubernetes.pod_state import CRASH, CRASH_REMEDY, crash, obstacle, with_remedy
 
@@ -27,9 +27,12 @@ Look = Callable[[Kubectl, Object], tuple[str, str]]
 """Returns, for a workload's metadata, a phrase that names a pod, and what keeps it from starting, if anything does."""
 
 
-def watch_job(name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.ResourceHookBinding:
-    """Return the hooks that warn of a Job's pod that is Pending or refused. They need kubectl."""
-    return _Watch(name, _look_at_job, 1, minutes, opts).hooks
+def watch_job(name: str, minutes: int, opts: pulumi.ResourceOptions, advice: str = "") -> pulumi.ResourceHookBinding:
+    """Return the hooks that warn of a Job's pod that is Pending or refused. They need kubectl.
+
+    `advice` follows the warning about an image that cannot be pulled. It also follows a failure, even without kubectl.
+    """
+    return _Watch(name, _look_at_job, 1, minutes, opts, advice).hooks
 
 
 def watch_stateful_set(name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.ResourceHookBinding:
@@ -40,13 +43,17 @@ def watch_stateful_set(name: str, minutes: int, opts: pulumi.ResourceOptions) ->
 class _Watch:
     """Looks at the pods of a resource while Pulumi creates or updates it, for at most `minutes`."""
 
-    def __init__(self, name: str, look: Look, looks: int, minutes: int, opts: pulumi.ResourceOptions) -> None:
+    def __init__(
+        self, name: str, look: Look, looks: int, minutes: int, opts: pulumi.ResourceOptions, advice: str = ""
+    ) -> None:
         """Prepare the hooks. A pod is named when so many `looks` in a row have found an obstacle."""
         self._look, self._looks, self._minutes, self._opts = look, looks, minutes, opts
+        self._advice = advice
         self._task: asyncio.Task[None] | None = None
         start, stop = resource_hook(f"{name}-starts", self._start), resource_hook(f"{name}-ends", self._stop)
+        errors = [pulumi.ErrorHook(unique_hook_name(f"{name}-fails"), self._advise)] if advice else None
         self.hooks = pulumi.ResourceHookBinding(
-            before_create=[start], after_create=[stop], before_update=[start], after_update=[stop]
+            before_create=[start], after_create=[stop], before_update=[start], after_update=[stop], on_error=errors
         )
 
     async def _start(self, args: pulumi.ResourceHookArgs) -> None:
@@ -55,6 +62,11 @@ class _Watch:
     async def _stop(self, _args: pulumi.ResourceHookArgs) -> None:
         if self._task:
             self._task.cancel()
+
+    async def _advise(self, _args: pulumi.ErrorHookArgs) -> bool:
+        pulumi.warn(self._advice)
+        # Do not try again.
+        return False
 
     async def _watch(self, metadata: Object) -> None:
         """Name each kind of reason once."""
@@ -77,6 +89,8 @@ class _Watch:
                 named.add(kind)
                 # One line: until the update ends, Pulumi shows only the first.
                 state, remedy = ("is not ready", f" {CRASH_REMEDY}.") if kind == CRASH else ("cannot start", "")
+                if kind == "ErrImagePull" and self._advice:
+                    remedy = f" {self._advice}."
                 advice = f"{pod} {state}, and the update waits for it. To give up, press Ctrl-C.{remedy}"
                 pulumi.warn(f"{' '.join(reason.split()).rstrip('.')}. {advice}")
 

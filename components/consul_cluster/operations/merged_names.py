@@ -5,7 +5,7 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
-from consul_cluster.addons.catalog.name_owners import name_owners
+from consul_cluster.addons.syncs.program.services.name_owners import is_merged, name_owners
 from consul_cluster.operations.server import Server
 
 _NAMESPACE_META = "k8s-namespace"
@@ -13,7 +13,7 @@ _NAMESPACE_META = "k8s-namespace"
 
 def name_paths(settings: Mapping[str, Any]) -> dict[str, str]:
     """Return for each namespace the path of Consul's API that lists its services; none if no name can merge. Pure."""
-    namespaces = _listed(settings, "clientNamespaces") or ()
+    namespaces = listed_setting(settings, "clientNamespaces") or ()
     filters = {each: f'ServiceKind == "" and ServiceMeta["{_NAMESPACE_META}"] == "{each}"' for each in namespaces}
     can_merge = len(filters) > 1 or settings.get("externalServices")
     return {each: f"catalog/services?stale&filter={quote(own)}" for each, own in filters.items() if can_merge}
@@ -38,15 +38,16 @@ def namespaces_of(server: Server, name: str) -> set[str]:
 def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str] | None:
     """Return who uses a name, and what to do unless that is intended; None if it has one source. Pure.
 
-    A source is a namespace, or externalServices. audit.jq has the same rule.
+    A source is a namespace, or externalServices.
     """
-    sources = [*sorted(namespaces), *(["in externalServices"] if name in settings.get("externalServices", ()) else [])]
+    external = name in settings.get("externalServices", ())
+    sources = [*sorted(namespaces), *(["in externalServices"] if external else [])]
     if len(sources) < 2:
         return None
     text = f"{name} has instances in the namespace{'s' if len(namespaces) > 1 else ''} {' and '.join(sources)}"
-    if (logins := _listed(settings, "serviceLogins")) is None:
+    if (logins := listed_setting(settings, "serviceLogins")) is None:
         return f"{text}; serviceLogins is a secret, so this may be intended", ""
-    if {*namespaces} <= {*name_owners(logins).get(name, ())}:
+    if not is_merged(name, namespaces, name_owners(logins), external=external):
         return f"{text}, as serviceLogins declares", ""
     owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
     return f"{text}, so a call may reach any of them", (
@@ -55,6 +56,6 @@ def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, An
     )
 
 
-def _listed(settings: Mapping[str, Any], key: str) -> list[str] | None:
+def listed_setting(settings: Mapping[str, Any], key: str) -> list[str] | None:
     """Return a recorded setting that is a list; None if it is a secret."""
     return cast("list[str]", value) if isinstance(value := settings.get(key, []), list) else None

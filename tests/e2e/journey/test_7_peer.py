@@ -1,7 +1,11 @@
 """A second stack becomes a peer, and the mesh fails over to it. Then the stack gets its remaining features."""
 
+import re
+
 import pytest
 
+from consul_cluster.addons.syncs.program.health import AGE_METRIC
+from consul_cluster.addons.syncs.sync_pods import HEALTH_PORT
 from consul_cluster.basics.consul_versions import MAINTAINED
 from consul_cluster.basics.image_references import tag_version
 from tests.support.consul import wait_for
@@ -63,9 +67,12 @@ def test_a_teams_rule_lets_a_transparent_proxy_call(west):
 
 
 def test_the_watch_of_a_quiet_mesh_lasts(west):
-    # Each watch empties this file. One that the API server gives up ends after 3 s, and costs two more rounds.
-    age = ("sh", "-c", 'echo $(($(date +%s) - $(stat -c %Y "$WORK/watch.error")))')
-    wait_for("a watch of 7 s", lambda: int(west.consul.run("deployment/consul-mesh-sync", *age)) >= 7)
+    def age():
+        metrics = west.consul.run("deployment/consul-mesh-sync", "wget", "-qO-", f"127.0.0.1:{HEALTH_PORT}/metrics")
+        return float(re.findall(f"{AGE_METRIC}.*Watch of the mesh's pods.* (.+)", metrics)[0])
+
+    # Each watch resets the age when it opens. One that the API server gives up ends after 3 s.
+    wait_for("a watch of 7 s", lambda: 7 <= age() < 30)
 
 
 def test_a_call_passes_both_gateways_to_a_service_that_comes_later(stack, mesh):

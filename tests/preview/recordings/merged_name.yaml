@@ -1,4 +1,4 @@
-# Not a recording: two namespaces use one name from minute 10 to 20. tests/pods/test_sync.py checks the metric's name.
+# Not a recording: two namespaces use one name from minute 10 to 20. tests/pods/test_syncs.py checks the metric's name.
 interval: 1m
 input_series:
   - series: consul_health_service_query{namespace="east", pod="consul-0", service="name_in_several_namespaces"}
@@ -9,3 +9,5 @@ input_series:
     values: 1x30
   - series: up{namespace="east", pod="consul-0"}
     values: 1x30
+  - series: consul_sync_last_good_round_age_seconds{namespace="east", pod="a", sync="consul-sync", task="Instances"}
+    values: 9x30

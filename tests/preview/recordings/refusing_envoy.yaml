@@ -11,3 +11,5 @@ input_series:
     values: 1x30
   - series: up{namespace="mesh", pod="consul-client-0"}
     values: 1x30
+  - series: consul_sync_last_good_round_age_seconds{namespace="mesh", pod="a", sync="consul-mesh-sync", task="Readiness"}
+    values: 9x30

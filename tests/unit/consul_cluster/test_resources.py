@@ -71,7 +71,7 @@ def readable(value, key=""):
         return {name: readable(each, name) for name, each in value.items()}
     if isinstance(value, list):
         return [readable(each, key) for each in value]
-    if isinstance(value, str) and key in _CODE and len(value) > _LONGEST_CODE:
+    if isinstance(value, str) and (key in _CODE or key.endswith(".py")) and len(value) > _LONGEST_CODE:
         return f"<{len(value)} characters, SHA-256 {hashlib.sha256(value.encode()).hexdigest()[:12]}>"
     return value
 

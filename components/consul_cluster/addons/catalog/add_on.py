@@ -8,7 +8,6 @@ from typing import Any
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog import SCRIPTS
 from consul_cluster.addons.catalog.annotated_services import AnnotatedServices, annotation_inquiry
-from consul_cluster.addons.catalog.name_owners import MERGED_LOOKUP, external_names, name_owners
 from consul_cluster.addons.catalog.names import SYNC, SYNC_GUARD
 from consul_cluster.addons.catalog.registration_objects import (
     MUTATING_POLICIES,
@@ -16,8 +15,10 @@ from consul_cluster.addons.catalog.registration_objects import (
     create_registration,
     create_service_policies,
 )
-from consul_cluster.addons.catalog.sync import create_sync
+from consul_cluster.addons.catalog.sync import sync_program
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up
+from consul_cluster.addons.syncs.program.services.name_owners import MERGED_LOOKUP, external_names, name_owners
+from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
@@ -70,7 +71,8 @@ class Catalog(AddOn):
         """Create the sync and the policies. With a mesh, that add-on creates the objects for pods."""
         if not cluster.settings.mesh_namespaces:
             create_registration(cluster, core.authority, core.services, None, core.opts, core.steps.next())
-        create_sync(cluster, core.files, core.acl, core.steps.next())
+        if cluster.settings.syncs:
+            create_sync_pods(sync_program(cluster.naming, cluster.settings), cluster, core)
         create_service_policies(cluster, core.services, core.opts)
 
 

@@ -21,7 +21,7 @@ from consul_cluster.addons.catalog.cel import (
     unknown_annotations,
     variable,
 )
-from consul_cluster.addons.catalog.name_owners import Owners, external_names
+from consul_cluster.addons.syncs.program.services.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL

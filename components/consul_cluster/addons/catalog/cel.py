@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from textwrap import dedent
 from typing import Any, cast
 
+from consul_cluster.addons.syncs.program.services.annotations import META_KEY, MOST_VALUE_BYTES, SECOND_LINE
 from consul_cluster.basics.identity import PROJECT
 
 PREFIX = f"{PROJECT}/"
@@ -17,9 +18,6 @@ Part = dict[str, str]
 
 # Control characters and spaces, except tabs, line breaks and the ordinary space.
 _INVISIBLE = r"[^\P{Cc}\t\r\n]|[^\PZ ]"
-
-# A YAML block (`|` or `>`) ends with a line break, which begins no second line.
-_SECOND_LINE = r"\n[ \t]*\S"
 
 _LINE_CHARACTERS = 100
 
@@ -93,7 +91,7 @@ def list_errors(most_pairs: int) -> Iterator[Part]:
         "metaPairs",
         rf"""
         // The lines or, if there is only one, its parts between commas.
-        variables.meta.split(variables.meta.matches(r'{_SECOND_LINE}') ? '\n' : ',')
+        variables.meta.split(variables.meta.matches(r'{SECOND_LINE}') ? '\n' : ',')
           .map(part, part.trim()).filter(part, part != '')
         """,
     )
@@ -102,12 +100,13 @@ def list_errors(most_pairs: int) -> Iterator[Part]:
         "meta",
         f"""
         size(variables.metaPairs) <= {most_pairs}
-        && variables.metaPairs.all(pair, {matches("pair", "[a-zA-Z0-9_-]{1,128} *=.*")}
-          && size(bytes(pair.split('=', 2)[1].trim())) <= 512 && !pair.startsWith('consul-'))
+        && variables.metaPairs.all(pair, {matches("pair", META_KEY + " *=.*")}
+          && size(bytes(pair.split('=', 2)[1].trim())) <= {MOST_VALUE_BYTES} && !pair.startsWith('consul-'))
         && {distinct("variables.metaKeys")}
         """,
         f"at most {most_pairs} pairs between commas, such as version=2, team=shop; or one on each line. A key "
-        "appears once, has letters, digits, _ and -, and does not begin with consul-. A value has at most 512 bytes",
+        "appears once, has letters, digits, _ and -, and does not begin with consul-. A value has at most "
+        f"{MOST_VALUE_BYTES} bytes",
     )
 
 

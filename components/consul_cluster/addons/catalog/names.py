@@ -17,10 +17,7 @@ SYNC_GUARD = "consul-cluster/sync"
 RUN_DIR = "/consul/run"
 """The folder that the sidecar shares with Envoy."""
 
-SYNC_DIR = "/tmp"  # noqa: S108 - a volume of the pod's own
-"""The sync's working folder."""
-
-PROBLEMS_FILE = f"{SYNC_DIR}/problems"
+PROBLEMS_FILE = "/tmp/problems"  # noqa: S108 - a volume of the pod's own
 """The sync's file with a line `NAMESPACE/SERVICE: PROBLEM` for each Service that cannot be registered."""
 
 

@@ -12,11 +12,11 @@ from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.catalog.admission import registering_spec, service_spec, validating_spec, workload_patch
 from consul_cluster.addons.catalog.annotation_rules import errors, warnings
 from consul_cluster.addons.catalog.mesh_rules import mesh_errors, mesh_warnings
-from consul_cluster.addons.catalog.name_owners import name_owners
 from consul_cluster.addons.catalog.names import REGISTRATION
 from consul_cluster.addons.catalog.option_rules import option_errors, option_warnings
 from consul_cluster.addons.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
+from consul_cluster.addons.syncs.program.services.name_owners import name_owners
 from consul_cluster.all_settings import Settings
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.engine.hooks import hooked, resource_hook

@@ -1,6 +1,6 @@
 """The annotations with which a Service is registered, and their rules as CEL expressions. Pure.
 
-scripts/instances.jq checks the same values, for Services that no policy has seen.
+The sync has the grammar, and checks the same values for Services that no policy has seen.
 """
 
 from collections.abc import Iterator
@@ -18,24 +18,25 @@ from consul_cluster.addons.catalog.cel import (
     unknown_annotations,
     variable,
 )
-from consul_cluster.addons.catalog.name_owners import Owners, external_names
+from consul_cluster.addons.syncs.program.services.annotations import (
+    ANNOTATIONS,
+    MOST_CHARACTERS,
+    MOST_PAIRS,
+    NAME,
+    NOT_NAMES,
+)
+from consul_cluster.addons.syncs.program.services.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.settings.kubernetes_syntax import LABEL
 
 SERVICE = f"{PREFIX}service"
-_ANNOTATIONS = ("service", "port", "address", "tags", "meta")
-
-# The limits of instances.jq.
-_MOST_CHARACTERS = 4000
-_MOST_PAIRS = 60
 
 _OWN = "object.metadata.?annotations.orValue({})"
 
 CHANGES_INSTANCES = f"""
     oldObject == null || object.spec.type != oldObject.spec.type
     || object.spec.?ports.orValue([]) != oldObject.spec.?ports.orValue([])
-    || {[*_ANNOTATIONS]}.map(name, '{PREFIX}' + name).exists(key,
+    || {[*ANNOTATIONS]}.map(name, '{PREFIX}' + name).exists(key,
       object.metadata.?annotations[?key].orValue('') != oldObject.metadata.?annotations[?key].orValue(''))
     || size({_OWN}.filter(key, key.startsWith('{PREFIX}')))
       != size({_OWN.replace("object", "oldObject")}.filter(key, key.startsWith('{PREFIX}')))
@@ -47,7 +48,7 @@ def service_variables(*, suffix: bool) -> Iterator[Part]:
     """Yield the variables that read the annotations."""
     own = "object.metadata.name" + (" + '-' + request.namespace" if suffix else "")
     yield variable("annotations", _OWN)
-    yield from (annotation(name, PREFIX + name) for name in _ANNOTATIONS)
+    yield from (annotation(name, PREFIX + name) for name in ANNOTATIONS)
     yield variable("given", "variables.service.trim().lowerAscii()")
     yield variable("registers", f"'{SERVICE}' in variables.annotations && variables.given != 'false'")
     yield variable("name", f"variables.given == 'true' ? {own} : variables.given")
@@ -55,7 +56,7 @@ def service_variables(*, suffix: bool) -> Iterator[Part]:
 
 def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
     """Yield the validations without which a Service could not be registered."""
-    yield from text_errors(_ANNOTATIONS, _MOST_CHARACTERS)
+    yield from text_errors(ANNOTATIONS, MOST_CHARACTERS)
     yield annotation_rule(
         "service",
         "variables.given != 'true' || size(variables.name) <= 63",
@@ -63,12 +64,12 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
     )
     yield annotation_rule(
         "service",
-        f"{matches('variables.name', LABEL)} && !{matches('variables.name', naming.reserved_services)}",
+        f"{matches('variables.name', NAME)} && !{matches('variables.name', naming.reserved_services)}",
         f"true, false, or a name of at most 63 letters, digits and -, but not {AGENT}, {naming.login} or "
         "NAME-sidecar-proxy",
     )
     yield annotation_rule(
-        "service", f"!{matches('variables.given', 'yes|no|on|off|0|1')}", "true or false, unless the value is a name"
+        "service", f"!{matches('variables.given', NOT_NAMES)}", "true or false, unless the value is a name"
     )
     yield constant("externalServices", external_names(owners))
     yield annotation_rule(
@@ -103,12 +104,12 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
         "['', 'pods'] + (object.spec.type == 'LoadBalancer' ? ['load-balancer'] : [])",
         "pods, or load-balancer for a Service of the type LoadBalancer",
     )
-    yield from list_errors(_MOST_PAIRS)
+    yield from list_errors(MOST_PAIRS)
 
 
 def service_warnings() -> Iterator[Part]:
     """Yield the validations that find likely mistakes."""
-    yield from unknown_annotations([f"{PREFIX}{name}" for name in _ANNOTATIONS])
+    yield from unknown_annotations([f"{PREFIX}{name}" for name in ANNOTATIONS])
     ours = f"variables.annotations.exists(key, key.startsWith('{PREFIX}'))"
     meant = f"{ours} || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
     of_the_chart = "variables.annotations[?'consul.hashicorp.com/service-sync'].orValue('false') != 'false'"

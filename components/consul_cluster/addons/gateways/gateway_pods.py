@@ -15,9 +15,9 @@ from consul_cluster.addons.gateways.gateway_services import create_gateway_servi
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gateway_service, gateway_token
 from consul_cluster.addons.gateways.settings import GatewayPods
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
-from consul_cluster.addons.mesh.mesh_objects import scrape_annotations
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, PORTS_LABEL, STATUS_PORT
+from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
 from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.consul.acl_tokens import GENERATION_META
@@ -66,7 +66,7 @@ def create_gateways(cluster: AddOnCluster, acl: Acl | None, opts: pulumi.Resourc
     # A new token replaces the pods. They would keep the old one until it is revoked, and then miss updates for 30 s.
     # In a shared namespace, the admission policy would warn of a key with the project's prefix.
     token = {GENERATION_META: str(settings.agent_keys[0])} if acl else {}
-    annotations = scrape_annotations(settings) | token
+    annotations = scrape_annotations(settings, STATUS_PORT) | token
     for gateway in settings.gateways:
         name, size = gateway_name(naming, gateway), settings.gateway_pods.get(gateway, GatewayPods())
         labels = naming.workload_labels(name)

@@ -13,9 +13,9 @@ from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
-from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service, scrape_annotations
+from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service
 from consul_cluster.addons.mesh.mesh_patches import mesh_spec
-from consul_cluster.addons.mesh.mesh_sync import create_mesh_sync
+from consul_cluster.addons.mesh.mesh_sync import mesh_sync_program
 from consul_cluster.addons.mesh.names import (
     ENVOY_REFUSALS,
     MESH_LABELS,
@@ -28,6 +28,8 @@ from consul_cluster.addons.mesh.names import (
 from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
 from consul_cluster.addons.monitoring.alert_rule import alert_rule
+from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
+from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
@@ -98,10 +100,11 @@ class Mesh(AddOn):
             return
         xds = create_xds_service(cluster, core.opts)
         steps.done(*create_mesh(cluster, core.opts))
-        steps.done(create_mesh_sync(cluster, core.services, core.files, core.acl, steps.next()))
+        steps.done(create_sync_pods(mesh_sync_program(cluster.naming, settings), cluster, core))
         config = {"servers": xds.spec.cluster_ip.apply(str), "datacenter": settings.datacenter}
         sidecar = cluster_mesh_sidecar(cluster)
-        policy = mesh_spec(settings.mesh_namespaces, sidecar, scrape_annotations(settings), settings.cluster_domain)
+        annotations = scrape_annotations(settings, STATUS_PORT)
+        policy = mesh_spec(settings.mesh_namespaces, sidecar, annotations, settings.cluster_domain)
         pods = MeshPods(sidecar, policy, config)
         create_registration(cluster, core.authority, core.services, pods, core.opts, steps.next())
 

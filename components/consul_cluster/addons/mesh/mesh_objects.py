@@ -106,12 +106,6 @@ def open_ports_policy() -> NetworkPolicySpecArgsDict:
     }
 
 
-def scrape_annotations(settings: Settings) -> dict[str, str]:
-    """Return the annotations by which Prometheus finds a pod's Envoy, if it looks for annotations. Pure."""
-    wanted = {"prometheus.io/scrape": "true", "prometheus.io/port": str(STATUS_PORT), "prometheus.io/path": "/metrics"}
-    return wanted if settings.monitoring == "annotations" else {}
-
-
 def pod_monitor(settings: Settings) -> dict[str, Any]:
     """Return the spec of a PodMonitor for all Envoys. Pure.
 

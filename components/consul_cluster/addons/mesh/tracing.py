@@ -5,7 +5,6 @@ from typing import Any
 
 import pulumi
 from pulumi_kubernetes.batch.v1 import Job
-from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.config_entries.names import value_in
@@ -13,9 +12,7 @@ from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.mesh.envoy import envoy_bootstrap, with_tracing
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import TRACING
-from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
-from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import pod_spec
+from consul_cluster.jobs.script_job import create_check, script_container
 
 _HTTP = "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager"
 
@@ -64,12 +61,6 @@ def _listener(name: str, tracing: dict[str, Any]) -> dict[str, Any]:
 
 def create_tracing_check(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> Job:
     """Create the Job that ends the update if the tracing is invalid, which would keep new Envoys from starting."""
-    naming, settings, name = cluster.naming, cluster.settings, cluster.naming.of(TRACING)
-    labels = naming.workload_labels(name)
+    settings = cluster.settings
     container = script_container(settings.envoy_image, check_command(settings.tracing), {}, settings.envoy_resources)
-    template: Any = {
-        "metadata": with_extra({"labels": labels}, settings.extra_metadata.pods),
-        "spec": {**pod_spec(settings, name, [container], []), "restart_policy": "Never"},
-    }
-    metadata: ObjectMetaArgsDict = {"namespace": cluster.namespace, "labels": labels}
-    return awaited_job(name, metadata, envoy_waivers(settings), once(template, JOB_MINUTES), JOB_MINUTES, opts)
+    return create_check(cluster.naming.of(TRACING), cluster, container, envoy_waivers(settings), opts)

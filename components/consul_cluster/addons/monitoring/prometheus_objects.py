@@ -119,3 +119,9 @@ def scrapers(settings: Settings) -> Peers:
     """Return from where Prometheus calls; nothing without `monitoring_namespace`. Pure."""
     prometheus = in_namespaces([settings.monitoring_namespace])
     return prometheus and [*prometheus, *in_addresses(settings.node_addresses)]
+
+
+def scrape_annotations(settings: Settings, port: int) -> dict[str, str]:
+    """Return the annotations by which Prometheus finds /metrics at a pod's port, if it looks for annotations. Pure."""
+    wanted = {"prometheus.io/scrape": "true", "prometheus.io/port": str(port), "prometheus.io/path": "/metrics"}
+    return wanted if settings.monitoring == "annotations" else {}

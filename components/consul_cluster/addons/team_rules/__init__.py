@@ -1,6 +1,1 @@
 """Config entries that teams keep in the ConfigMaps of their namespaces. See README.md beside this file."""
-
-from pathlib import Path
-
-SCRIPTS = Path(__file__).with_name("scripts")
-"""The folder with the programs that run in pods."""

@@ -1,9 +1,10 @@
 """The teams' rules as an add-on."""
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
-from consul_cluster.addons.catalog.sync_pods import create_sync_pods
+from consul_cluster.addons.syncs.sync_pods import create_sync_pods
+from consul_cluster.addons.team_rules.names import RULES_SYNC
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
-from consul_cluster.addons.team_rules.team_services import RULES_SYNC, team_services
+from consul_cluster.addons.team_rules.team_services import team_services
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
@@ -35,5 +36,4 @@ class TeamRules(AddOn):
     def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
         """Create the sync's Deployment. It may read ConfigMaps only in the namespaces of the mesh."""
         if cluster.settings.team_rules:
-            name, program = cluster.naming.of(RULES_SYNC), rules_sync_program(cluster.settings)
-            create_sync_pods(name, program, cluster, core.files, core.acl, core.steps.next())
+            create_sync_pods(rules_sync_program(cluster.settings), cluster, core)

@@ -2,13 +2,10 @@
 
 from collections.abc import Collection, Iterable
 
-from consul_cluster.addons.catalog.name_owners import name_owners
 from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
+from consul_cluster.addons.syncs.program.services.name_owners import name_owners
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import PROJECT
-
-RULES_SYNC = "rules-sync"
-"""The role of the pods that write the teams' config entries."""
 
 RULES_LABEL = f"{PROJECT}/rules"
 """The label of these ConfigMaps."""
@@ -32,7 +29,11 @@ def team_services(settings: Settings) -> dict[str, str]:
     return sole_owners(settings.service_logins, settings.mesh_namespaces if settings.team_rules else ())
 
 
+def team_logins(settings: Settings) -> list[str]:
+    """Return the same as NAMESPACE/SERVICE. In this form, they are hidden if serviceLogins is a secret."""
+    return [f"{namespace}/{name}" for name, namespace in team_services(settings).items()]
+
+
 def team_environment(settings: Settings) -> dict[str, str]:
-    """Return the variables by which the rules sync and the ACL Job tell who owns an entry."""
-    owned = (f"{namespace}/{name}" for name, namespace in team_services(settings).items())
-    return {"TEAM_SERVICES": " ".join(owned), "TEAM_MARK": TEAM_MARK}
+    """Return the variables by which the ACL Job tells who owns an entry."""
+    return {"TEAM_SERVICES": " ".join(team_logins(settings)), "TEAM_MARK": TEAM_MARK}

@@ -12,6 +12,7 @@ from consul_cluster.addons.catalog.annotation_rules import (
     UPSTREAMS,
 )
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.addons.syncs.program.services.annotations import is_name, meta_pair
 from consul_cluster.all_settings import Settings
 from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
 from consul_cluster.operations.convert.chart_values import in_form_of
@@ -63,10 +64,11 @@ def removal_note(document: Document, key: str) -> Note:
 def service_annotations(service: Document) -> Iterator[Annotation | Note]:
     """Yield the annotations of a Service that the chart syncs."""
     old = map_at(service.data, "metadata", "annotations")
-    name, port = text_at(old, f"{CHART}service-name") or "true", text_at(old, f"{CHART}service-port")
-    if not re.fullmatch(LABEL, name):
-        yield Note(service.source, f"{CHART}service-name", "it is no DNS label: call the Service by its own name")
-    yield "service", name if re.fullmatch(LABEL, name) else "true"
+    name, port = text_at(old, f"{CHART}service-name"), text_at(old, f"{CHART}service-port")
+    if name and not is_name(name):
+        text = "it is no DNS label, or would be read as a boolean: call the Service by its own name"
+        yield Note(service.source, f"{CHART}service-name", text)
+    yield "service", name if is_name(name) else "true"
     ports = leaves(map_at(service.data, "spec").get("ports"), in_lists=True)
     if port in (text_at(value) for keys, value in ports if keys[1:] in (("name",), ("port",))):
         yield "port", port
@@ -138,11 +140,19 @@ def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:
     ]
     meta = f"{CHART}service-meta-"
     items += [("meta", key, f"{key.removeprefix(meta)}={text_at(old, key)}") for key in old if key.startswith(meta)]
-    for name, form in (("tags", r"(?![\[$]|- ).*"), ("meta", r"(?!consul-)[a-zA-Z0-9_-]{1,128}=(?!\$).{0,512}")):
+    for name, fits in (("tags", _is_tag), ("meta", _is_meta)):
         own = [(key, item) for each, key, item in items if each == name]
-        yield from (Note(source, key, advice) for key, item in own if not re.fullmatch(form, item))
-        valid = [item for _, item in own if re.fullmatch(form, item)]
+        yield from (Note(source, key, advice) for key, item in own if not fits(item))
+        valid = [item for _, item in own if fits(item)]
         yield name, "".join(f"\n{item}" for item in valid) if "," in "".join(valid) else ", ".join(valid)
+
+
+def _is_tag(item: str) -> bool:
+    return bool(re.fullmatch(r"(?![\[$]|- ).*", item))
+
+
+def _is_meta(item: str) -> bool:
+    return bool(meta_pair(item)) and "\n" not in item and not item.partition("=")[2].startswith("$")
 
 
 def _envoy_resources(source: str, old: Tree, values: Tree) -> Iterator[Annotation | Note]:

@@ -4,6 +4,7 @@ import json
 from collections.abc import Iterator, Sequence
 
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, SERVICE_KINDS
+from consul_cluster.addons.syncs.program.teams.checks import Team, belongs_to, value_problems
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
 from consul_cluster.operations.convert.chart_pods import MeshPod
 from consul_cluster.operations.convert.custom_resources import Rule
@@ -27,6 +28,7 @@ def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[st
     for rule in rules:
         document, entry = rule
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
+        yield from (Note(document.source, "", f"Envoy would reject it: {text}") for text in value_problems(entry))
         if rule in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
             text = "it belongs in the stack's configEntries, because a team cannot own it (docs/how-to/convert.md)"
@@ -76,11 +78,9 @@ def _owners(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> dict[str, set[str
 
 
 def _fits_team(rule: Rule, owners: dict[str, set[str]]) -> bool:
-    return (
-        rule.entry["Kind"] in TEAM_KINDS
-        and not rule.entry.keys() & {"Destination", "EnvoyExtensions"}
-        and all(owners.get(name) == {rule.document.namespace} for name in _services(rule.entry))
-    )
+    namespace = rule.document.namespace
+    own = {name for name in _services(rule.entry) if owners.get(name) == {namespace}}
+    return belongs_to(rule.entry, Team(namespace, own, TEAM_KINDS))
 
 
 def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[str]) -> list[Rule]:

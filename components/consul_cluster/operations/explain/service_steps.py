@@ -5,6 +5,7 @@ from urllib.parse import quote
 
 from consul_cluster.addons.catalog.names import PROBLEMS_FILE, SYNC
 from consul_cluster.addons.catalog.service_rules import SERVICE
+from consul_cluster.addons.syncs.program.services.annotations import asks_for_registration
 from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding, name_step
 from consul_cluster.operations.merged_names import namespaces_of
@@ -32,10 +33,9 @@ def service_problems(server: Server) -> dict[str, str]:
 
 
 def _annotation(service: Json) -> tuple[str, str]:
-    value = service["metadata"].get("annotations", {}).get(SERVICE, "false").strip()
-    if value.lower() == "false":
+    if not asks_for_registration({**service}):
         return "the Service does not ask for a registration", f'Give it the annotation {SERVICE}: "true"'
-    return f"{SERVICE} = {value}", ""
+    return f"{SERVICE} = {service['metadata']['annotations'][SERVICE].strip()}", ""
 
 
 def sync_obstacle(

@@ -13,7 +13,7 @@ from consul_cluster.addons.catalog.names import SYNC, pods_service
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
 from consul_cluster.addons.mesh.names import MESH_SYNC
 from consul_cluster.addons.peering.names import PEER_WATCH
-from consul_cluster.addons.team_rules.team_services import RULES_SYNC
+from consul_cluster.addons.team_rules.names import RULES_SYNC
 from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, SERVER, selector
 from consul_cluster.changes.record import ACCESSORS, GOSSIP_KEY

@@ -21,7 +21,7 @@ def with_edited_programs(monkeypatch, settings):
     read_text = Path.read_text
 
     def edited(path, *arguments, **options):
-        is_program = path.suffix in (".sh", ".jq") and path.resolve().is_relative_to(ADD_ONS.resolve())
+        is_program = path.suffix in (".sh", ".jq", ".py") and path.resolve().is_relative_to(ADD_ONS.resolve())
         return read_text(path, *arguments, **options) + ("edited\n" if is_program else "")
 
     monkeypatch.setattr(Path, "read_text", edited)
@@ -41,7 +41,7 @@ def test_editing_them_changes_a_mesh_but_restarts_no_agent(monkeypatch):
     before = declare(development(**MESH)).inputs
     after = with_edited_programs(monkeypatch, development(**MESH))
     changed = {name for name in before if before[name] != after[name]}
-    assert {"ConfigMap consul-hooks", "Deployment consul-mesh-sync"} <= changed
+    assert {"ConfigMap consul-hooks", "ConfigMap consul-mesh-sync"} <= changed
     assert [name for name in changed if name.startswith("StatefulSet")] == []
 
 

@@ -229,7 +229,7 @@ def test_the_mesh_opens_only_its_own_connections() -> None:
         "mesh-sync -> servers 8501",
         "mesh-sync -> anybody 16443,443,6443,8443",
         "mesh-sync -> shop/mesh 20001",
-        *(f"mesh-sync -> {dns} 53" for dns in DNS),
+        *(f"{caller} -> {dns} 53" for caller in ("mesh-sync", "sync-image") for dns in DNS),
     }
 
 

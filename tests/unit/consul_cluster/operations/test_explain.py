@@ -9,6 +9,7 @@ import pytest
 from consul_cluster.addons.mesh.names import ENVOY
 from consul_cluster.operations.explain.facts import Facts, Upstream
 from consul_cluster.operations.explain.findings import findings
+from consul_cluster.operations.explain.rule_steps import entry_mistakes
 
 SETTINGS = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "aclEnabled": True}
 POD = {
@@ -100,3 +101,13 @@ def test_a_port_that_the_pod_does_not_list_fails():
 
 def test_an_envoy_that_has_rejected_an_update_must_be_replaced():
     assert "replace the pod" in remedy(upstream=Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, []), rejections=1)
+
+
+@pytest.mark.parametrize(("logins", "found"), [(["shop/db"], 0), (["shop/db", "bank/db"], 1), ("a secret", 0)])
+def test_a_config_map_without_an_event_gets_the_checks_of_the_sync(logins, found):
+    config_map = {
+        "metadata": {"namespace": "shop", "name": "a"},
+        "data": {"db": '{"Kind": "service-defaults", "Name": "db"}'},
+    }
+    mistakes = entry_mistakes({"serviceLogins": logins}, config_map)
+    assert ['db: the service "db" does not belong' in each for each in mistakes] == [True] * found

@@ -2,7 +2,8 @@
 # so first find an order of changes on a temporary agent that has a copy of them: docs/adr/0040-try-config-entries-first.md.
 #   ENTRIES  a file with a line `KIND/NAME JSON` for each entry; missing if there is none
 #   ENTRY_KINDS, ENTRY_MARK  the kinds between commas, and the KEY=VALUE in the Meta of the stack's entries
-#   TEAM_SERVICES, TEAM_MARK  as for rules_sync.sh
+#   TEAM_SERVICES  a word NAMESPACE/SERVICE for each service whose entries a team may write
+#   TEAM_MARK  `managed-by` in the Meta of the teams' entries
 #   MANAGEMENT_DIR, DATACENTER  the cluster
 #   TRIAL_IP  the loopback address of the temporary agent
 #   STEP_TIMEOUT  how long to try

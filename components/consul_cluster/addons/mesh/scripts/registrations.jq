@@ -1,5 +1,5 @@
 # Print the pod's bodies for https://developer.hashicorp.com/consul/api-docs/catalog#register-entity. Envoy's is the last.
-# The input is what annotations.jq prints, and $id is the instance's ID. readiness.jq sets the status of the checks, by their Type.
+# The input is what annotations.jq prints, and $id is the instance's ID. The mesh sync sets the status of the checks, by their Type.
 
 def mesh_port: env.MESH_PORT | tonumber;
 

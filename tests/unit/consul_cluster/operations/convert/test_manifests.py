@@ -196,3 +196,14 @@ def test_what_would_work_differently_is_a_to_do():
 
 def test_without_the_injector_no_pod_joins_by_default():
     assert Converted("connectInject: {enabled: false, default: true}", pod(connect_inject="")).annotations() == {}
+
+
+def test_a_value_that_the_sync_would_refuse_is_a_to_do():
+    router = resource("ServiceRouter", "web", routes=[{"match": {"http": {"pathRegex": "/(?!a)"}}}])
+    assert "Envoy would reject it" in Converted(pod(), service(), HTTP, router).to_do
+    for annotations, said in (
+        ({"service_name": "no"}, "read as a boolean"),
+        ({"service_meta_a": "ü" * 300}, "refused"),
+    ):
+        made = Converted(service(service_sync="true", **annotations))
+        assert (made.annotations("Service"), said in made.to_do) == ({"service": "true"}, True)

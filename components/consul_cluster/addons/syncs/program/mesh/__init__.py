@@ -1,0 +1,1 @@
+"""The mesh sync: ../../../mesh/README.md, The mesh sync and Transparent proxies."""

@@ -1,0 +1,6 @@
+"""Run the mesh sync."""
+
+from ..pod import run
+from .sync import Config, start
+
+run(Config, start)

@@ -1,0 +1,109 @@
+"""The rounds that tell Consul the cluster IPs of its services, for transparent proxies."""
+
+from collections.abc import Iterable, Mapping, Sequence
+from enum import Enum, auto
+from urllib.parse import quote
+
+from ..client import Json
+from ..kubernetes import SERVICES, SLICES, Name, Watch
+from ..pod import Pod
+from ..rounds import Sync
+from .cluster_ips import (
+    Assignment,
+    Entry,
+    Proxy,
+    Slice,
+    assignments,
+    fingerprint,
+    read_cluster_ip,
+    read_proxy,
+    read_slice,
+    request_body,
+)
+from .pods import OWN_NODES, Pods, merged
+
+_PROXIES = quote('Kind == "connect-proxy"')
+_HASH_META = "cluster-ips"
+
+
+class Scope(Enum):
+    """What a round reads."""
+
+    CHANGES = auto()
+    EVERYTHING = auto()
+
+
+class ClusterIpSync(Sync[Scope]):
+    """Follows the Services in `namespaces`. `kinds` are those of `Entry`, and `mark` is the Meta of the stack's."""
+
+    audit_seconds = 10
+    rest_seconds = 0.5
+
+    def __init__(
+        self, pod: Pod, pods: Watch[Pods], namespaces: Sequence[str], kinds: Sequence[str], mark: Mapping[str, str]
+    ) -> None:
+        super().__init__()
+        self._consul, self._pods, self._namespaces, self._kinds, self._mark = pod.consul, pods, namespaces, kinds, mark
+        self.services = Watch(pod.kubernetes, SERVICES, namespaces, read_cluster_ip)
+        self.slices = Watch(pod.kubernetes, SLICES, namespaces, read_slice)
+        self.services.feed(self, lambda _name, _old, _new: [Scope.CHANGES])
+        self.slices.feed(self, lambda _name, _old, _new: [Scope.CHANGES])
+        self._proxies: dict[str, list[Proxy]] = {}
+        self._entries: list[Entry] = []
+        self._sent: dict[str, Assignment] = {}
+        """What this pod has written. Consul cannot list the addresses."""
+
+    def audit(self) -> list[Scope]:
+        """Ask for a round that reads everything."""
+        return [Scope.EVERYTHING]
+
+    def reconcile(self, keys: Sequence[Scope]) -> Sequence[Scope]:
+        """Use the caches to learn whether an address has changed, which is rare. Before a write, read everything."""
+        if Scope.EVERYTHING not in keys:
+            self._proxies |= self._read_proxies(self._changed_nodes())
+            if self._assignments(self.services.cached(), self.slices.cached()) == self._sent:
+                return keys
+        # This comes first, so that its check-and-set fails if the other pod has written something newer.
+        defaults: list[Json] = self._consul.read("config/proxy-defaults")
+        self._proxies = self._read_proxies(each["Node"] for each in self._consul.read(f"catalog/nodes?{OWN_NODES}"))
+        entries = (each for kind in self._kinds for each in self._consul.read(f"config/{kind}") if each["Name"] != "*")
+        self._entries = [Entry(each["Kind"], each["Name"], each["CreateIndex"]) for each in entries]
+        services, slices = dict[Name, str](), dict[Name, Slice]()
+        for namespace in self._namespaces:
+            services |= self.services.current(namespace)
+            slices |= self.slices.current(namespace)
+        new = {"Kind": "proxy-defaults", "Name": "global", "Meta": self._mark}
+        if self._proxies:
+            self._publish(self._assignments(services, slices), defaults[0] if defaults else new)
+        return keys
+
+    def _changed_nodes(self) -> set[str]:
+        """Return the nodes that have a pod without a known proxy, or the reverse."""
+        pods = merged(each for name, each in self._pods.cached().items() if name.namespace in self._namespaces)
+        return {key.node for key in pods.keys() ^ {proxy.key for own in self._proxies.values() for proxy in own}}
+
+    def _read_proxies(self, nodes: Iterable[str]) -> dict[str, list[Proxy]]:
+        answers = ((node, self._consul.read(f"catalog/node-services/{node}?filter={_PROXIES}")) for node in nodes)
+        return {
+            node: [read_proxy(node, each) for each in (found and found["Services"]) or ()] for node, found in answers
+        }
+
+    def _assignments(self, services: Mapping[Name, str], slices: Mapping[Name, Slice]) -> dict[str, Assignment]:
+        ordered = dict(sorted(services.items(), key=lambda each: self._namespaces.index(each[0].namespace)))
+        proxies = [proxy for node in sorted(self._proxies) for proxy in self._proxies[node]]
+        return assignments(proxies, self._entries, ordered, slices)
+
+    def _publish(self, wanted: dict[str, Assignment], defaults: Json) -> None:
+        """Write the addresses, and then their hash into proxy-defaults, so that running Envoys get them."""
+        meta = dict[str, str](defaults.get("Meta") or ())
+        old, new = meta.get(_HASH_META), fingerprint(wanted)
+        # With an unknown hash, Consul may have other addresses, as after a restore.
+        known = self._sent if old in (new, fingerprint(self._sent)) else {}
+        # If a write fails, the next round sends the rest.
+        self._sent = {name: each for name, each in wanted.items() if known.get(name) == each}
+        for name in sorted(wanted.keys() - self._sent.keys()):
+            self._consul.write("internal/service-virtual-ip", request_body(name, wanted[name]))
+            self._sent[name] = wanted[name]
+        if old != new:
+            entry = defaults | {"Meta": meta | {_HASH_META: new}}
+            self._consul.check_and_set("PUT", "config", defaults.get("ModifyIndex", 0), entry)

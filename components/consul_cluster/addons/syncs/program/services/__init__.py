@@ -1,0 +1,1 @@
+"""The sync of Services and external services: ../../../catalog/README.md, Services."""

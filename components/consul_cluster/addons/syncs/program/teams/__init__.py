@@ -1,0 +1,1 @@
+"""The rules sync: ../../../team_rules/README.md."""

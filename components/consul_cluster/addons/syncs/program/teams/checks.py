@@ -1,0 +1,175 @@
+"""The checks of one config entry of a team: docs/how-to/addons/team-rules.md. Pure.
+
+`explain` and `convert` use them too.
+"""
+
+import re
+from collections.abc import Collection, Iterator
+from dataclasses import dataclass
+from itertools import chain
+from typing import Any, cast
+
+from ..client import Json
+from ..text import lower, quoted
+from .re2_syntax import is_re2
+
+_MOST_LEVELS = 50
+_MOST_RING_SIZE = 8388608
+
+_HEADER_NAME = re.compile(r"(?!host\Z)[-\w.]+", re.IGNORECASE)
+_HEADER_VALUE = re.compile(r"(?:[^%\x00-\x1f\x7f-\x9f]|%%|%[A-Z_0-9]+(?:\([^)]*\))?(?::[0-9]+)?%)*+")
+
+
+@dataclass(frozen=True)
+class Team:
+    """A namespace, the services that it alone owns, and the kinds that it may write, each after those that it needs."""
+
+    namespace: str
+    services: Collection[str]
+    kinds: tuple[str, ...]
+
+
+def letters(key: str) -> str:
+    """Return what all spellings of a key have in common. Consul accepts a key in any case, and with underscores."""
+    return lower(key).replace("_", "")
+
+
+def value_of(entry: Json, key: str) -> Any:
+    """Return the value of a key, given by its `letters`; None if there is none."""
+    return next((value for each, value in entry.items() if letters(each) == key), None)
+
+
+def flattened(value: Any) -> list[Any]:
+    """Return the items of nested lists, or a list of a value that is no list."""
+    found, rest = list[Any](), [value]
+    while rest:
+        if isinstance(each := rest.pop(), list):
+            rest += reversed(cast("list[Any]", each))
+        else:
+            found.append(each)
+    return found
+
+
+def first_problem(value: Any, team: Team) -> str:
+    """Return why a team cannot have a value as a config entry; empty if it can."""
+    if problem := _form_problem(value, team):
+        return problem
+    return next(chain(_foreign_services(value, team), value_problems(value), _foreign_keys(value)), "")
+
+
+def belongs_to(entry: Json, team: Team) -> bool:
+    """Return whether an entry has a kind for teams, and affects only this team."""
+    foreign = chain(_foreign_services(entry, team), _foreign_keys(entry))
+    return value_of(entry, "kind") in team.kinds and not any(foreign)
+
+
+def value_problems(entry: Json) -> Iterator[str]:
+    """Yield the values that Consul passes on unchecked, and that Envoy rejects. It could then miss other updates."""
+    yield from _balancer_problems(entry)
+    for match in _below(entry, "routes", "match"):
+        for pattern in (each for part in _maps(match) for each in _below(part, "pathregex|regex")):
+            if isinstance(pattern, str) and not is_re2(pattern):
+                allowed = "a regular expression of RE2, which has no lookaround and no backreference"
+                yield f"{_shown(pattern)} cannot be used; allowed: {allowed}"
+    for name, value in _changed_headers(entry):
+        if not (_HEADER_NAME.fullmatch(name) and _HEADER_VALUE.fullmatch(_as_text(value))):
+            allowed = "a name other than Host, and a value on one line, with %% for %"
+            yield f"the header {_shown(name)} cannot be changed; allowed: {allowed}"
+
+
+def _form_problem(value: Any, team: Team) -> str:
+    if not isinstance(value, dict):
+        return "it is not a config entry: write a JSON object with Kind and Name, or a list of such objects"
+    entry = cast("Json", value)
+    kind, name = value_of(entry, "kind"), value_of(entry, "name")
+    if "apiVersion" in entry:
+        return "it is a Kubernetes resource: consul-cluster convert makes a ConfigMap of it"
+    if (levels := sum(1 for _ in _levels(entry))) > _MOST_LEVELS:
+        return f"it has {levels} levels; allowed: at most {_MOST_LEVELS}"
+    if len({*map(letters, entry)}) < len(entry) or not all(key.isascii() for each in _maps(entry) for key in each):
+        return "a key appears in two spellings, or has a character that is not ASCII"
+    if kind not in team.kinds:
+        return f"Kind = {_shown(kind)} cannot be used; allowed: {', '.join(team.kinds)}"
+    if not isinstance(name, str) or name == "*":
+        return f"Name = {_shown(name)} cannot be used; allowed: a service of this namespace"
+    return "" if isinstance(value_of(entry, "meta"), dict | None) else "Meta must be a map"
+
+
+def _foreign_services(entry: Json, team: Team) -> Iterator[str]:
+    for service in (value_of(entry, "name"), *_targets(entry)):
+        if not isinstance(service, str) or service not in team.services:
+            yield (
+                f"the service {_shown(service)} does not belong to this namespace alone. Correct the name, or ask the "
+                f"stack's owner to add {team.namespace}/{_as_text(service)[:80]} to serviceLogins"
+            )
+
+
+def _foreign_keys(entry: Json) -> Iterator[str]:
+    remedy = "move the entry to the stack's configEntries"
+    for key in sorted(key for key in entry if letters(key) in ("destination", "envoyextensions")):
+        yield f"{key} cannot be used, because it changes the proxies of others: {remedy}"
+
+
+def _targets(entry: Json) -> Iterator[Any]:
+    """Yield the services of this cluster to which a router, a splitter or a resolver sends calls."""
+    failovers = _below(entry, "failover", "*")
+    places = [*_below(entry, "routes", "destination"), *_below(entry, "splits|redirect"), *failovers]
+    for place in flattened([*places, *_below(failovers, "targets")]):
+        if not (peers := _below(place, "peer")) or "" in peers or None in peers:
+            yield from (service for service in _below(place, "service") if service not in ("", None))
+
+
+def _balancer_problems(entry: Json) -> Iterator[str]:
+    for ring in (each for each in _below(entry, "loadbalancer", "ringhashconfig") if each is not None):
+        if not 1 <= _number(ring, "minimumringsize") <= _number(ring, "maximumringsize") <= _MOST_RING_SIZE:
+            maximum = f"a MaximumRingSize from there to {_MOST_RING_SIZE}"
+            yield f"RingHashConfig needs a MinimumRingSize of 1 or more, and {maximum}"
+    for choices in (each for each in _below(entry, "loadbalancer", "leastrequestconfig") if each is not None):
+        if not _number(choices, "choicecount") >= 2:
+            yield "LeastRequestConfig needs a ChoiceCount of 2 or more"
+
+
+def _changed_headers(entry: Json) -> Iterator[tuple[str, Any]]:
+    places = [*_below(entry, "routes", "destination"), *_below(entry, "splits")]
+    headers = _below(places, "requestheaders|responseheaders")
+    for written in flattened(_below(headers, "add|set")):
+        yield from cast("Json", written).items() if isinstance(written, dict) else ()
+    yield from ((name, "") for name in flattened(_below(headers, "remove")) if isinstance(name, str))
+
+
+def _below(value: Any, *path: str) -> list[Any]:
+    """Return the values at a path of `letters`. A step may be `a|b`, or `*`. Consul accepts a list for a map."""
+    found = [value]
+    for step in path:
+        maps = (cast("Json", each) for each in flattened(found) if isinstance(each, dict))
+        found = [own for each in maps for key, own in each.items() if step == "*" or letters(key) in step.split("|")]
+    return found
+
+
+def _levels(value: Any) -> Iterator[list[Any]]:
+    """Yield the values at each depth. There is no recursion, because the depth is not checked yet."""
+    level = [value]
+    while level:
+        yield level
+        inner = (cast("Json", each).values() if isinstance(each, dict) else each for each in level)
+        level = [own for each in inner if not isinstance(each, str | int | float | None) for own in each]
+
+
+def _maps(value: Any) -> list[Json]:
+    return [each for level in _levels(value) for each in level if isinstance(each, dict)]
+
+
+def _number(value: Any, key: str) -> float:
+    """Return the number at a key, which may be written as a string; 0 if there is none."""
+    try:
+        return next((float(each) for each in _below(value, key) if isinstance(each, str | int | float)), 0)
+    except (ValueError, OverflowError):
+        return 0
+
+
+def _as_text(value: Any) -> str:
+    return value if isinstance(value, str) else quoted(value)
+
+
+def _shown(value: Any) -> str:
+    return quoted(value)[:80]

@@ -1,0 +1,123 @@
+"""The rounds of the rules sync. Each namespace has its own, so that no team waits for another."""
+
+import time
+from collections.abc import Sequence
+from dataclasses import dataclass
+from datetime import UTC, datetime
+
+from ..client import Json, StatusError, SyncError
+from ..kubernetes import Query, Watch, read_limited
+from ..pod import Pod
+from ..rounds import Sync
+from .checks import Team
+from .plan import Change, Marks, Plan, make_plan
+
+# One namespace must not use up the memory of all.
+_MOST_BYTES = 4_000_000
+
+_MOST_PASSES = 5
+
+# Kubernetes deletes an Event after an hour.
+_EVENT_SECONDS = 600
+
+_NO_LEADER = ("No cluster leader", "leadership lost while committing log")
+
+
+@dataclass(frozen=True)
+class Config:
+    """What the rules sync follows."""
+
+    namespaces: Sequence[str]
+    selector: str
+    """The labels of the ConfigMaps."""
+    kinds: Sequence[str]
+    services: Sequence[str]
+    """NAMESPACE/SERVICE for each service whose entries a team may write."""
+    team_mark: str
+    stack_mark: str
+
+
+class RulesSync(Sync[str]):
+    """Copies the entries of one namespace, which is its only key."""
+
+    audit_seconds = 20
+
+    def __init__(self, config: Config, pod: Pod, namespace: str) -> None:
+        super().__init__()
+        self._pod, self._marks = pod, Marks(config.team_mark, config.stack_mark)
+        owned = {name for owner, name in (each.split("/") for each in config.services) if owner == namespace}
+        self._team = Team(namespace, owned, (*config.kinds,))
+        self._query = Query("api/v1", "configmaps", namespace, config.selector)
+        # The cache has only versions, because a namespace may have more data than the pod has memory.
+        versions = Query("api/v1", "configmaps", namespace, config.selector, only_metadata=True)
+        self.watch = Watch(pod.kubernetes, versions, [namespace], lambda found: found["metadata"]["resourceVersion"])
+        self.watch.feed(self, lambda _name, _old, _new: [namespace])
+        self._reported: list[Json] = []
+        self._reported_at = time.monotonic()
+
+    def audit(self) -> list[str]:
+        """Ask for a round, which reads everything."""
+        return [self._team.namespace]
+
+    def on_intentions(self) -> None:
+        """Request a round if a ConfigMap has a warning: the stack may have handed its intentions over to the team."""
+        if any(event["type"] == "Warning" for event in self._reported):
+            self.request(self.audit())
+
+    def reconcile(self, keys: Sequence[str]) -> Sequence[str]:
+        """Repeat until Consul refuses all that is left, because one change can make another possible."""
+        for _ in range(_MOST_PASSES):
+            plan = self._plan()
+            refusals = {change.id: reason for change in plan.changes if (reason := self._apply(change))}
+            if len(refusals) == len(plan.changes):
+                self._report(plan.events(refusals))
+                return keys
+        raise SyncError("the entries keep changing")
+
+    def _plan(self) -> Plan:
+        """Read Consul first, so that the check-and-set fails if the other pod has written something newer."""
+        entries = [each for kind in self._team.kinds for each in self._pod.consul.read(f"config/{kind}")]
+        config_maps = read_limited(self._pod.kubernetes, self._query, _MOST_BYTES)
+        if config_maps is None:
+            raise SyncError(f"the labelled ConfigMaps have more than {_MOST_BYTES} bytes")
+        return make_plan(config_maps, entries, self._team, self._marks)
+
+    def _apply(self, change: Change) -> str:
+        """Make a change. Return Consul's reason if it refuses this entry."""
+        method, path = ("PUT", "config") if change.entry else ("DELETE", f"config/{change.id}")
+        try:
+            self._pod.consul.check_and_set(method, path, change.modify_index, change.entry)
+        except StatusError as error:
+            if error.status not in (400, 403, 500) or error.reason.endswith(_NO_LEADER):
+                raise
+            # The prefix depends on which server has answered.
+            return error.reason.removeprefix("rpc error making call: ")[:400] or str(error)
+        return ""
+
+    def _report(self, events: list[Json]) -> None:
+        """Write the Events that have changed, and from time to time all."""
+        renews = time.monotonic() - self._reported_at >= _EVENT_SECONDS
+        known = {} if renews else {each["metadata"]["name"]: each for each in self._reported}
+        times = dict.fromkeys(("firstTimestamp", "lastTimestamp"), datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"))
+        for event in events:
+            if event != known.get(name := event["metadata"]["name"]):
+                path = f"/api/v1/namespaces/{self._team.namespace}/events/{name}"
+                self._pod.kubernetes.call("PUT", path, event | times)
+        self._reported = events
+        if renews:
+            self._reported_at = time.monotonic()
+
+
+def start(config: Config, pod: Pod) -> None:
+    """Start the tasks. The pod is ready while Consul answers, so that no namespace can hold up an update."""
+    syncs = {namespace: RulesSync(config, pod, namespace) for namespace in config.namespaces}
+    for namespace, sync in syncs.items():
+        sync.watch.start(pod.tasks, f"Watch of ConfigMaps in {namespace}", decides_readiness=False)
+        sync.start(pod.tasks, f"Rules of {namespace}", decides_readiness=False)
+
+    def on_change(_entries: object) -> None:
+        for sync in syncs.values():
+            sync.on_intentions()
+
+    intentions = pod.consul.blocking_query("config/service-intentions?stale", on_change)
+    pod.tasks.add("Watch of intentions").repeat(intentions, every_seconds=1)
