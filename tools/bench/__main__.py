@@ -9,7 +9,18 @@ import typer
 from rich.console import Console
 
 from tools import toolchain
-from tools.bench import bring_up, capacity, everyday, large_mesh, make_up, previews, scores, sidecars, synced_services
+from tools.bench import (
+    bring_up,
+    capacity,
+    everyday,
+    large_mesh,
+    make_up,
+    previews,
+    scores,
+    sidecars,
+    synced_pods,
+    synced_services,
+)
 from tools.bench.figures import Figure, table
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -24,6 +35,7 @@ class Part(StrEnum):
     EVERYDAY = "everyday"
     MESH = "mesh"
     SERVICES = "services"
+    READINESS = "readiness"
     PODS = "pods"
     SIMULATED = "simulated"
 
@@ -34,6 +46,7 @@ _ON_A_CLUSTER = {
     Part.EVERYDAY: everyday.measure,
     Part.MESH: sidecars.measure,
     Part.SERVICES: synced_services.measure,
+    Part.READINESS: synced_pods.measure,
     Part.PODS: capacity.real_pods,
     Part.SIMULATED: large_mesh.measure,
 }
@@ -56,6 +69,7 @@ def main(
         try:
             cluster.up()
             cluster.load_image(toolchain.consul_image())
+            cluster.load_image(toolchain.python_image())
             for part, measure in _ON_A_CLUSTER.items():
                 if part in parts:
                     for figure in measure(Path(folder) / part, cluster, rounds, console):

@@ -34,11 +34,12 @@ class Figure:
 
     @property
     def missed(self) -> bool:
-        """Return whether the ratio, or without a comparison the median, is above the aim."""
+        """Return whether the median is above the aim. An aim without a unit applies to the ratio, if there is one."""
         most = re.match(r"≤ ([\d.]+)", self.aim)
         if most is None:
             return False
-        return median(self.samples) / (median(self.other) if self.other else 1) > float(most[1])
+        is_ratio = self.other and not (self.unit and self.aim.startswith(f"{most[0]} {self.unit}"))
+        return median(self.samples) / (median(self.other) if is_ratio else 1) > float(most[1])
 
 
 def table(figures: Iterable[Figure]) -> str:

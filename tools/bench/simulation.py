@@ -22,7 +22,7 @@ from tools.devcluster.faults import container_processes
 from tools.devcluster.fleet import cluster_cgroup
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-_SERVICES, _UPSTREAMS, _SLICE_ENDPOINTS = 200, 3, 100
+_SERVICES, _UPSTREAMS, SLICE_ENDPOINTS = 200, 3, 100
 _WAIT_SECONDS = 300
 
 Simulation = Callable[[int], Streams]
@@ -45,8 +45,8 @@ def simulation(cluster: LocalKubernetes, consul: Consul, mesh: Consul) -> Genera
         with subprocess.Popen(command, cwd=PROJECT_DIR, env={}, text=True, stdin=pipe, stdout=pipe) as process:
 
             def settle(count: int) -> Streams:
-                for first in {*range(0, count, _SLICE_ENDPOINTS)} - listed:
-                    mesh.kubectl("create", "--filename=-", stdin=json.dumps(_slice(first, naming)))
+                for first in {*range(0, count, SLICE_ENDPOINTS)} - listed:
+                    mesh.kubectl("create", "--filename=-", stdin=json.dumps(simulated_slice(first, naming)))
                     listed.add(first)
                 print(count, file=process.stdin, flush=True)
                 answered, _, _ = select.select([*filter(None, [process.stdout])], [], [], _WAIT_SECONDS)
@@ -70,7 +70,8 @@ def _registrations(number: int, naming: Naming, mesh: Consul) -> str:
     return "\n".join(map(json.dumps, made))
 
 
-def _slice(first: int, naming: Naming) -> dict[str, Any]:
+def simulated_slice(first: int, naming: Naming) -> dict[str, Any]:
+    """Return the EndpointSlice of the ready pods from the number `first` on."""
     labels = {"kubernetes.io/service-name": pods_service(naming), "service.kubernetes.io/headless": ""}
     return {
         "apiVersion": "discovery.k8s.io/v1",
@@ -84,6 +85,6 @@ def _slice(first: int, naming: Naming) -> dict[str, Any]:
                 "conditions": {"ready": True, "serving": True, "terminating": False},
                 "targetRef": {"kind": "Pod", "name": pod["@POD@"], "uid": pod["@UID@"]},
             }
-            for pod in map(identity, range(first, first + _SLICE_ENDPOINTS))
+            for pod in map(identity, range(first, first + SLICE_ENDPOINTS))
         ],
     }
