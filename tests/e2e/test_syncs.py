@@ -64,7 +64,7 @@ def test_an_image_that_cannot_be_pulled_changes_no_sync_and_is_named(stack, cons
     def running_pods():
         return {each["metadata"]["uid"] for each in pods_of_syncs(consul)} | {*consul.uids().values()}
 
-    before, advice = running_pods(), f"Mirror docker.io/library/{DEFAULT_SYNC_IMAGE} to a registry"
+    before, advice = running_pods(), f"mirror docker.io/library/{DEFAULT_SYNC_IMAGE} to a registry"
     with stack.configured(stack.settings | {"syncImage": MISSING_IMAGE}), stack.updating() as update:
         wait_for("the warning", lambda: advice in " ".join(stack.update_log.read_text().split()), 240)
         # Kubernetes would try for minutes.

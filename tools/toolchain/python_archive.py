@@ -1,6 +1,6 @@
 """Python's container image under its official name, from the distribution's Python and busybox.
 
-Like the official image, it has no compiled modules, so a program compiles those that it imports at each start.
+Like the official image, it has no .pyc files, so a program compiles those that it imports at each start.
 """
 
 from __future__ import annotations

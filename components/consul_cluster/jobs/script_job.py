@@ -170,7 +170,7 @@ def script_pod(
 def script_container(
     image: str, command: Sequence[str], environment: Mapping[str, pulumi.Input[str]], resources: Resources
 ) -> ContainerArgsDict:
-    """Return a container that runs a shell script."""
+    """Return a container that runs one command."""
     return {
         "name": "script",
         "image": image,

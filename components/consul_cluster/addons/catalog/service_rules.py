@@ -1,6 +1,6 @@
 """The annotations with which a Service is registered, and their rules as CEL expressions. Pure.
 
-The sync has the grammar, and checks the same values for Services that no policy has seen.
+syncs/program/services/annotations.py checks the same values, for Services that no policy has seen.
 """
 
 from collections.abc import Iterator

@@ -61,10 +61,11 @@ def _stalled_alert(naming: Naming, name: str) -> dict[str, Any]:
     rule = alert_rule(
         naming,
         "ConsulSyncStalled",
-        f"(max(min by (task) ({ages})) or vector(Inf)) > {_STALLED_SECONDS}",
+        f"min by (task) ({ages}) > {_STALLED_SECONDS} or absent({ages})",
         minutes=5,
         severity="warning",
-        summary=f"no pod of {name} reports a good round, so changes in Kubernetes may not reach Consul",
+        summary=f"no pod of {name} reports a good round"
+        "{{ with $labels.task }} of the task {{ . }}{{ end }}, so changes in Kubernetes may not reach Consul",
         action=f"Read `kubectl -n {naming.namespace} logs deployment/{name}`. If it shows no failure, let Prometheus "
         f"scrape the port {HEALTH_PORT} of these pods.",
         page="docs/monitor",

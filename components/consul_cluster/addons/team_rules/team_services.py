@@ -30,7 +30,7 @@ def team_services(settings: Settings) -> dict[str, str]:
 
 
 def team_logins(settings: Settings) -> list[str]:
-    """Return the same as NAMESPACE/SERVICE. In this form, they are hidden if serviceLogins is a secret."""
+    """Return the teams' services as NAMESPACE/SERVICE, in which form they are hidden if serviceLogins is a secret."""
     return [f"{namespace}/{name}" for name, namespace in team_services(settings).items()]
 
 

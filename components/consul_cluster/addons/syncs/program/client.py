@@ -17,7 +17,7 @@ from urllib.parse import urlsplit
 Json = dict[str, Any]
 
 time_limit_seconds = ContextVar("time_limit_seconds", default=5.0)
-"""How long this thread waits for an answer, unless a call has its own limit. Connecting may take half as long."""
+"""How long this thread waits for an answer, unless a call allows more. Connecting may take half as long."""
 
 # A server can vanish without closing its connections, so only a connection that has just worked is used again.
 _IDLE_SECONDS = 2
@@ -89,7 +89,7 @@ class Client:
         """Yield a successful answer. Raises SyncError, also if the server is silent for `seconds` during the block."""
         connection, keeps = self._take(), False
         try:
-            connection.prepare(seconds or time_limit_seconds.get())
+            connection.prepare(max(seconds, time_limit_seconds.get()))
             token = self.server.token_file.read_text("utf-8").strip()
             headers = {"Authorization": f"Bearer {token}", "Accept": accept, "Content-Type": "application/json"}
             connection.request(method, path, None if body is None else encoded(body), headers)

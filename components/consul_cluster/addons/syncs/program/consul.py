@@ -6,10 +6,7 @@ from typing import Any
 
 from .client import Client, Json, StatusError, SyncError
 
-# The time limits for the whole catalog, and for a transaction, whose cost grows with the instances of its node.
-LARGE_READ_SECONDS = 30
-_TRANSACTION_SECONDS = 10
-
+_LARGE_READ_SECONDS = 30
 _BLOCKING_SECONDS = 10
 
 
@@ -29,7 +26,7 @@ class Consul:
 
     def read_large(self, path: str) -> bytes:
         """Return an answer that may have megabytes. It is not parsed, so that the caller can skip an unchanged one."""
-        return self._client.call("GET", f"/v1/{path}", seconds=LARGE_READ_SECONDS)
+        return self._client.call("GET", f"/v1/{path}", seconds=_LARGE_READ_SECONDS)
 
     def blocking_query(self, path_and_query: str, on_change: Callable[[Any], None]) -> Callable[[], None]:
         """Return a function that waits some seconds for a change after its last call, and passes on the new answer.
@@ -58,13 +55,13 @@ class Consul:
         if not json.loads(self._client.call(method, f"/v1/{path}?cas={index}", body)):
             raise OvertakenError
 
-    def transact(self, operations: Sequence[Json]) -> list[Json]:
+    def transact(self, operations: Sequence[Json], *, seconds: float = 0) -> list[Json]:
         """Apply all operations or none, and return their results. Raises OvertakenError if an index is stale.
 
         https://developer.hashicorp.com/consul/api-docs/txn
         """
         try:
-            return json.loads(self._client.call("PUT", "/v1/txn", operations, seconds=_TRANSACTION_SECONDS))["Results"]
+            return json.loads(self._client.call("PUT", "/v1/txn", operations, seconds=seconds))["Results"]
         except StatusError as error:
             if "index is stale" in error.reason:
                 raise OvertakenError from None

@@ -17,7 +17,9 @@ from .tasks import Tasks
 T = TypeVar("T")
 
 _PAGE_OBJECTS = 100
-_PAGE_SECONDS = 10
+
+# How long a round or an audit waits for the first list.
+_FIRST_LIST_SECONDS = 10
 
 # A silent connection is noticed 5 s after the end of its watch.
 _WATCH_SECONDS = 20
@@ -77,7 +79,7 @@ def _pages(client: Client, query: Query, objects: int = _PAGE_OBJECTS) -> Iterat
     rest = {"continue": ""}
     while True:
         path = query.path(limit=objects, **rest)
-        with client.open("GET", path, accept=query.accept("List"), seconds=_PAGE_SECONDS) as response:
+        with client.open("GET", path, accept=query.accept("List")) as response:
             page: Json = json.loads(response.read())
         yield page
         if not (token := page["metadata"].get("continue")):
@@ -145,7 +147,7 @@ class Watch(Generic[T]):
         return dict(sorted(found.items()))
 
     def _await_list(self) -> None:
-        if not self._listed.wait(_PAGE_SECONDS):
+        if not self._listed.wait(_FIRST_LIST_SECONDS):
             raise SyncError(f"Kubernetes has not listed its {self._query.plural} yet")
 
     def _is_followed(self, found: Json) -> bool:

@@ -105,7 +105,7 @@ class Sync(ABC, Generic[Key]):
     def _audit(self) -> None:
         self._queue.add(dict.fromkeys(self.audit(), False))
         self._audited.set()
-        # Also without a difference, a round must follow: it records the success.
+        # A round must follow this mark, also if it has no key: it records the success.
         self._queue.add({})
 
     def _work(self, task: Task) -> None:

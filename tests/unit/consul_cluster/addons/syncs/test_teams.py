@@ -163,6 +163,7 @@ RE2 = [
     r"a{,2}",
 ]
 NOT_RE2 = ["a++", "a{1001}", "a{3,1}", "[z-a]", "[a", "a)", "a\\", r"(a)\1", r"a\Z", "(?<=a)", "(?>a)", "(*)", "a|?"]
+NOT_RE2 += [r"\p{}", r"\x{zz}", r"[\x7a-\x61]", r"[a-\d]", "[[:foo:]]"]
 
 
 @pytest.mark.parametrize("pattern", [*RE2, *NOT_RE2])

@@ -5,6 +5,7 @@ from enum import Enum, auto
 from urllib.parse import quote
 
 from ..client import Json
+from ..consul import OvertakenError
 from ..kubernetes import SERVICES, SLICES, Name, Watch
 from ..pod import Pod
 from ..rounds import Sync
@@ -52,19 +53,23 @@ class ClusterIpSync(Sync[Scope]):
         self._entries: list[Entry] = []
         self._sent: dict[str, Assignment] = {}
         """What this pod has written. Consul cannot list the addresses."""
+        self._doubtful: set[tuple[str, Assignment]] = set()
+        """What it has written in rounds that did not end well. It may have undone the other pod's writes."""
+        self._published = ""
+        """The hash of the last round, if that has ended well."""
 
     def audit(self) -> list[Scope]:
         """Ask for a round that reads everything."""
         return [Scope.EVERYTHING]
 
     def reconcile(self, keys: Sequence[Scope]) -> Sequence[Scope]:
-        """Use the caches to learn whether an address has changed, which is rare. Before a write, read everything."""
+        """Use the caches to learn whether an address has changed. Before a write, read everything."""
         if Scope.EVERYTHING not in keys:
             self._proxies |= self._read_proxies(self._changed_nodes())
-            if self._assignments(self.services.cached(), self.slices.cached()) == self._sent:
+            if fingerprint(self._assignments(self.services.cached(), self.slices.cached())) == self._published:
                 return keys
         # This comes first, so that its check-and-set fails if the other pod has written something newer.
-        defaults: list[Json] = self._consul.read("config/proxy-defaults")
+        defaults, self._published = self._read_defaults(), ""
         self._proxies = self._read_proxies(each["Node"] for each in self._consul.read(f"catalog/nodes?{OWN_NODES}"))
         entries = (each for kind in self._kinds for each in self._consul.read(f"config/{kind}") if each["Name"] != "*")
         self._entries = [Entry(each["Kind"], each["Name"], each["CreateIndex"]) for each in entries]
@@ -72,10 +77,13 @@ class ClusterIpSync(Sync[Scope]):
         for namespace in self._namespaces:
             services |= self.services.current(namespace)
             slices |= self.slices.current(namespace)
-        new = {"Kind": "proxy-defaults", "Name": "global", "Meta": self._mark}
         if self._proxies:
-            self._publish(self._assignments(services, slices), defaults[0] if defaults else new)
+            self._publish(self._assignments(services, slices), defaults)
         return keys
+
+    def _read_defaults(self) -> Json:
+        new = {"Kind": "proxy-defaults", "Name": "global", "Meta": self._mark}
+        return next(iter(self._consul.read("config/proxy-defaults")), new)
 
     def _changed_nodes(self) -> set[str]:
         """Return the nodes that have a pod without a known proxy, or the reverse."""
@@ -99,11 +107,25 @@ class ClusterIpSync(Sync[Scope]):
         old, new = meta.get(_HASH_META), fingerprint(wanted)
         # With an unknown hash, Consul may have other addresses, as after a restore.
         known = self._sent if old in (new, fingerprint(self._sent)) else {}
-        # If a write fails, the next round sends the rest.
         self._sent = {name: each for name, each in wanted.items() if known.get(name) == each}
-        for name in sorted(wanted.keys() - self._sent.keys()):
-            self._consul.write("internal/service-virtual-ip", request_body(name, wanted[name]))
-            self._sent[name] = wanted[name]
+        missing = sorted(wanted.items() - self._sent.items())
+        if missing:
+            self._require_unchanged(defaults)
+        for name, assignment in missing:
+            self._doubtful.add((name, assignment))
+            self._consul.write("internal/service-virtual-ip", request_body(name, assignment))
+            self._sent[name] = assignment
+        # Envoys may have got an outdated address from this pod, so the entry must change even if its hash is right.
+        if old == new and not self._doubtful <= wanted.items():
+            new = "outdated"
         if old != new:
             entry = defaults | {"Meta": meta | {_HASH_META: new}}
             self._consul.check_and_set("PUT", "config", defaults.get("ModifyIndex", 0), entry)
+        elif missing:
+            self._require_unchanged(defaults)
+        self._doubtful, self._published = set(), new
+
+    def _require_unchanged(self, defaults: Json) -> None:
+        """Stand in for the check-and-set that Consul lacks for addresses."""
+        if self._read_defaults() != defaults:
+            raise OvertakenError

@@ -4,6 +4,7 @@ import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextvars import copy_context
 from dataclasses import dataclass
 from functools import lru_cache, partial
 from pathlib import Path
@@ -20,6 +21,9 @@ from .instances import NAMESPACE_META, Instance, Slice, instances_of, read_slice
 from .name_owners import MERGED_LOOKUP, is_merged, name_owners
 
 Wanted = Sequence[Instance] | Problem
+
+# Each operation costs the servers time in proportion to all instances of the node.
+_WRITE_SECONDS = 10
 
 
 @dataclass(frozen=True)
@@ -59,8 +63,9 @@ class ServiceSync(Sync[Name]):
         self.slices.feed(self, self._registered_services)
         self._readers = ThreadPoolExecutor(10)
         self._parse_nodes = lru_cache(maxsize=1)(self._read_nodes)
+        # A round reads only the services in which the last audit, or the key's last round, has seen instances.
+        self._audited_entries: dict[Name, Entries] = {}
         self._names: dict[Name, set[str]] = {}
-        """The services in which a key may have instances. A round reads only these."""
         self._problems: dict[Name, Problem] = {}
         self._write_problems()
 
@@ -70,6 +75,7 @@ class ServiceSync(Sync[Name]):
     def audit(self) -> Iterator[Name]:
         """Compare the whole node with the caches, and look for names that are shared by accident."""
         live, has_merged_name = self._parse_nodes(self._consul.read_large("internal/ui/nodes?stale"))
+        self._audited_entries = live
         if has_merged_name:
             # Consul's metrics count the lookups of each name.
             self._consul.read(f"health/service/{MERGED_LOOKUP}")
@@ -79,8 +85,6 @@ class ServiceSync(Sync[Name]):
             slices_of[Name(name.namespace, each.service)].append(each)
         for key in sorted({EXTERNAL, *live, *self._problems.copy(), *(key for key in services if services[key])}):
             wanted, entries = self._wanted(key, services.get(key), slices_of[key]), live.get(key, Entries())
-            if entries.names:
-                self._names[key] = self._names.get(key, set()) | entries.names
             if self._steps(wanted, entries) or self._problems.get(key) != _problem(wanted):
                 yield key
 
@@ -101,20 +105,17 @@ class ServiceSync(Sync[Name]):
         A key that fails does not stop the others.
         """
         index, plans, errors = self._guard_index(), dict[Name, list[Step]](), list[SyncError]()
-        for key, answer in [(key, self._readers.submit(self._read_kubernetes, key)) for key in keys]:
+        # With the context, the readers have this thread's time limit.
+        answers = {key: self._readers.submit(copy_context().run, self._read_kubernetes, key) for key in keys}
+        for key, answer in answers.items():
             try:
-                wanted = answer.result()
+                plans[key] = self._plan(key, answer.result())
             except SyncError as error:
                 errors.append(error)
-                continue
-            self._report(key, _problem(wanted))
-            if plan := self._plan(key, wanted):
-                plans[key] = plan
-            else:
-                yield key
-        for key, plan in plans.items():
+        yield from (key for key, plan in plans.items() if not plan)
+        for key in filter(plans.get, plans):
             try:
-                for operations in transactions(plan):
+                for operations in transactions(plans[key]):
                     index = self._write(index, operations)
             except StatusError as error:
                 errors.append(error)
@@ -137,8 +138,10 @@ class ServiceSync(Sync[Name]):
         return self._external if key == EXTERNAL else service or []
 
     def _plan(self, key: Name, wanted: Wanted) -> list[Step]:
+        self._report(key, _problem(wanted))
         names = set[str]() if isinstance(wanted, Problem) else {each.service for each in wanted}
-        live = self._read_catalog(key, names | self._names.get(key, set()))
+        seen = self._names.get(key, set()) | self._audited_entries.get(key, Entries()).names
+        live = self._read_catalog(key, names | seen)
         self._names[key] = names | live.names
         if not self._names[key]:
             del self._names[key]
@@ -152,7 +155,7 @@ class ServiceSync(Sync[Name]):
         """Read by the services' names, for which Consul has an index. A query for the node would scan all of it."""
         node = self._config.node
         query = "consistent&filter=" + quote(f'Node.Node == "{node}"')
-        found = [each for name in names for each in self._consul.read(f"health/service/{quote(name)}?{query}")]
+        found = [each for name in names for each in self._consul.read(f"health/service/{quote(name, '')}?{query}")]
         checks = [check for each in found for check in each["Checks"]]
         if key == EXTERNAL:
             checks += self._consul.read(f"health/node/{node}?consistent&filter=" + quote('ServiceID == ""'))
@@ -166,7 +169,7 @@ class ServiceSync(Sync[Name]):
         """Write if the guard has this index, and return its next one."""
         # Consul changes the index only together with the content, such as the flags.
         guard = {"KV": {"Verb": "cas", "Key": self._config.guard, "Index": index, "Flags": index}}
-        return self._consul.transact([guard, *operations])[0]["KV"]["ModifyIndex"]
+        return self._consul.transact([guard, *operations], seconds=_WRITE_SECONDS)[0]["KV"]["ModifyIndex"]
 
     def _report(self, key: Name, problem: Problem | None) -> None:
         if problem == self._problems.get(key):

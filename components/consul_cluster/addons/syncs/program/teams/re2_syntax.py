@@ -5,8 +5,11 @@ Python's `re` cannot judge them: it refuses `[\\w-.]` and `\\pL`, and accepts lo
 
 import re
 
-_ESCAPE = r"\\(?:[pPx]\{[^}]*\}|[pP][A-Z]|x[0-9a-fA-F]{2}|0[0-7]{0,2}|[1-7][0-7]{1,2}|[afnrtvdDsSwW]|[^a-zA-Z0-9])"
-_MEMBER = rf"\[:\^?[a-z]+:\]|{_ESCAPE}|[^\\]"
+_CLASS = r"\\(?:[dDsSwW]|[pP](?:[CLMNPSZ]|\{\^?[A-Z][A-Za-z_]*\}))"
+_CLASS += r"|\[:\^?(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]"
+_ESCAPE = r"\\(?:x\{[0-9a-fA-F]+\}|x[0-9a-fA-F]{2}|0[0-7]{0,2}|[1-7][0-7]{1,2}|[afnrtv]|[^a-zA-Z0-9])"
+_CHARACTER = rf"{_ESCAPE}|[^\\]"
+_MEMBER = rf"{_CLASS}|(?!\[:\^?\w*:\])(?:{_CHARACTER})(?:-(?!\])(?:{_CHARACTER})|(?!-[^\]]))"
 _TOKEN = re.compile(
     rf"""
       (?P<nothing>\(\?[imsU]*(?:-[imsU]+)?\)|\\Q(?:\\E|\Z))
@@ -15,17 +18,17 @@ _TOKEN = re.compile(
     | (?P<bar>\|)
     | (?P<repeat>(?:[*+?]|\{{(?P<least>0|[1-9][0-9]{{0,8}})(?:,(?P<most>0|[1-9][0-9]{{0,8}})?)?\}})\??)
     | \[\^?+(?P<members>(?>{_MEMBER})(?:(?!\])(?>{_MEMBER}))*+)\]
-    | \\Q.*?(?:\\E|\Z) | \\[AbBzC] | {_ESCAPE} | [^\\\[(]
+    | \\Q.*?(?:\\E|\Z) | \\[AbBzC] | (?=\\)(?:{_CLASS}) | {_ESCAPE} | [^\\\[(]
     """,
     re.VERBOSE | re.DOTALL,
 )
-_RANGE = re.compile(rf"\[:\^?[a-z]+:\]|(?=\\[pPdDsSwW]){_ESCAPE}|({_MEMBER})(?:-({_MEMBER}))?", re.DOTALL)
+_RANGE = re.compile(rf"{_CLASS}|({_CHARACTER})(?:-({_CHARACTER}))?", re.DOTALL)
 
 _MOST_REPETITIONS = 1000
 
 
 def is_re2(pattern: str) -> bool:
-    """Return whether RE2 may accept a pattern. It has further limits, such as the names of classes and the size."""
+    """Return whether RE2 may accept a pattern. It has further limits, such as the names of scripts and the size."""
     position, depth, has_operand, last = 0, 0, False, ""
     while position < len(pattern):
         if not (token := _TOKEN.match(pattern, position)):
@@ -43,4 +46,11 @@ def is_re2(pattern: str) -> bool:
 
 
 def _has_reversed_range(members: str) -> bool:
-    return any(len(first) == len(last) == 1 and first > last for first, last in _RANGE.findall(members))
+    return any(_code(first) > _code(last) >= 0 for first, last in _RANGE.findall(members))
+
+
+def _code(character: str) -> int:
+    """Return the code of a character, which may be escaped; -1 if it is not known."""
+    if character.startswith("\\x"):
+        return int(character[2:].strip("{}"), 16)
+    return ord(character) if len(character) == 1 else -1

@@ -103,7 +103,10 @@ class RulesSync(Sync[str]):
             if event != known.get(name := event["metadata"]["name"]):
                 path = f"/api/v1/namespaces/{self._team.namespace}/events/{name}"
                 self._pod.kubernetes.call("PUT", path, event | times)
-        self._reported = events
+        changed, self._reported = events != self._reported, events
+        if changed:
+            # The intentions may have changed during this round, when no warning was known.
+            self.on_intentions()
         if renews:
             self._reported_at = time.monotonic()
 
