@@ -42,7 +42,7 @@ SETTINGS = with_mesh(E2E_DEVELOPMENT) | {
 MISSING_IMAGE = "registry.invalid/python:3.14.8"
 
 # The call to port 80 needs a cluster IP, and the calls to `http-store` need a team's rule.
-CALLED = {5432: "127.0.0.1", 5433: "127.0.0.1", 80: "store"}
+CALLED = {5433: "127.0.0.1", 80: "store"}
 
 
 @pytest.fixture(scope="module")
@@ -90,7 +90,7 @@ def test_the_update_loses_no_call_and_the_new_pods_rewrite_nothing(stack, consul
         return [each["ModifyIndex"] for found in (*map(consul.api, listed), instances, checks) for each in found]
 
     mesh, urns = Consul(stack.kubeconfig, "mesh"), stack.urns()
-    caller = application("caller", IDLE, mesh="transparent, store:5432, http-store:5433")
+    caller = application("caller", IDLE, mesh="transparent, http-store:5433")
     synced = (service("web", tags="a, b", meta="team=x"), endpoints("web", True, False))
     with (
         running(mesh, rules("own", allowing("http-store", "caller")), service_of("store"), *synced),

@@ -89,7 +89,7 @@ class _Watch:
                 named.add(kind)
                 # One line: until the update ends, Pulumi shows only the first.
                 state, remedy = ("is not ready", f" {CRASH_REMEDY}.") if kind == CRASH else ("cannot start", "")
-                if kind == "ErrImagePull" and self._advice:
+                if "ImagePull" in reason and self._advice:
                     remedy = f" {self._advice}."
                 advice = f"{pod} {state}, and the update waits for it. To give up, press Ctrl-C.{remedy}"
                 pulumi.warn(f"{' '.join(reason.split()).rstrip('.')}. {advice}")
