@@ -161,13 +161,17 @@ def lay_foundation(
 
 
 def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
-    """Run the pre-flight check. Later steps also wait for `others`, the checks of add-ons."""
+    """Run the pre-flight check, after `others`, the checks of add-ons.
+
+    If it ran beside one that fails, the next update would not run it again, and could then restart no server.
+    """
+    steps.done(*others)
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
     guard = ServersGuard(cluster.naming.name, volumes, watch_seconds(cluster.settings), base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
     job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(job, *others)
+    steps.done(job)
     return Checked(job, guard, failure, steps.next())
 
 

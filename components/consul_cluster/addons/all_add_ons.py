@@ -52,7 +52,7 @@ class AddOns:
         return combined(each.contribute(naming, settings, update) for each in self._all)
 
     def create_checks(self, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
-        """Create the Jobs that run beside the pre-flight check."""
+        """Create the Jobs that run before the pre-flight check."""
         return [job for each in self._all for job in each.create_checks(_with_all_settings(base.cluster), opts)]
 
     def prepare(self, base: Foundation, failure: Failure, opts: pulumi.ResourceOptions) -> list[Job]:

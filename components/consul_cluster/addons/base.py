@@ -32,7 +32,7 @@ class AddOn:
         return Contribution()
 
     def create_checks(self, cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[Job]:
-        """Create Jobs that run beside the pre-flight check. If one fails, the update changes nothing in Consul."""
+        """Create Jobs that run before the pre-flight check. If one fails, the update changes nothing in Consul."""
         return []
 
     def prepare(

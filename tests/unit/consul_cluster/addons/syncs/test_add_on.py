@@ -39,3 +39,8 @@ def test_the_check_says_what_an_image_lacks(before, message):
     command = [sys.executable, "-c", f"import os, sys; {before}\n{CHECK_COMMAND[-1]}"]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert (result.returncode, message in result.stderr) == (bool(message), True)
+
+
+def test_a_failed_check_of_an_add_on_leaves_the_pre_flight_check_to_the_next_update():
+    before = declare(development(**EVERYTHING)).dependencies["Job consul-preflight"]
+    assert {"Job consul-sync-image", "Job consul-tracing"} <= before
