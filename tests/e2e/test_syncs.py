@@ -79,15 +79,12 @@ def test_an_image_that_cannot_be_pulled_changes_no_sync_and_is_named(stack, cons
 
 def test_the_update_loses_no_call_and_the_new_pods_rewrite_nothing(stack, consul):
     def written():
-        listed = (
-            "health/node/consul-sync",
-            "config/service-intentions",
-            "config/proxy-defaults",
-            "kv/consul-cluster/sync",
-        )
-        instances = consul.api("catalog/node-services/consul-sync")["Services"]
-        checks = consul.api("health/checks/store-sidecar-proxy")
-        return [each["ModifyIndex"] for found in (*map(consul.api, listed), instances, checks) for each in found]
+        listed = ("health/node/consul-sync", "health/checks/store-sidecar-proxy", "config/service-intentions")
+        found = [*map(consul.api, (*listed, "kv/consul-cluster/sync"))]
+        found.append(consul.api("catalog/node-services/consul-sync")["Services"])
+        # The ACL Job deletes proxy-defaults, so only its hash can stay.
+        (defaults,) = wait_for("proxy-defaults", lambda: consul.api("config/proxy-defaults"))
+        return [each["ModifyIndex"] for entries in found for each in entries], defaults["Meta"]["cluster-ips"]
 
     mesh, urns = Consul(stack.kubeconfig, "mesh"), stack.urns()
     caller = application("caller", IDLE, mesh="transparent, http-store:5433")

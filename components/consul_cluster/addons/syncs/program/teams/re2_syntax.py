@@ -5,8 +5,8 @@ Python's `re` cannot judge them: it refuses `[\\w-.]` and `\\pL`, and accepts lo
 
 import re
 
-_CLASS = r"\\(?:[dDsSwW]|[pP](?:[CLMNPSZ]|\{\^?[A-Z][A-Za-z_]*\}))"
-_CLASS += r"|\[:\^?(?:alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit):\]"
+_POSIX_NAME = "alnum|alpha|ascii|blank|cntrl|digit|graph|lower|print|punct|space|upper|word|xdigit"
+_CLASS = rf"\\(?:[dDsSwW]|[pP](?:[CLMNPSZ]|\{{\^?[A-Z][A-Za-z_]*\}}))|\[:\^?(?:{_POSIX_NAME}):\]"
 _ESCAPE = r"\\(?:x\{[0-9a-fA-F]+\}|x[0-9a-fA-F]{2}|0[0-7]{0,2}|[1-7][0-7]{1,2}|[afnrtv]|[^a-zA-Z0-9])"
 _CHARACTER = rf"{_ESCAPE}|[^\\]"
 _MEMBER = rf"{_CLASS}|(?!\[:\^?\w*:\])(?:{_CHARACTER})(?:-(?!\])(?:{_CHARACTER})|(?!-[^\]]))"
