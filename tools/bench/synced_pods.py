@@ -26,10 +26,16 @@ _NAMING = Naming("consul", E2E_NAMESPACE)
 # A transaction has at most 128 operations, and a pod needs four.
 _PODS_AT_ONCE = 25
 
-# The first line of its input is the token.
-_SEND = """read -r token; curl --silent --show-error --fail -X PUT --header @/dev/fd/3 --data-binary @- "$0" 3<<END
+# A call of kubectl takes longer than a transaction.
+_TRANSACTIONS_AT_ONCE = 20
+
+# The first line of its input is the token. Each further line is a transaction.
+_SEND = """read -r token; cat >/tmp/bodies
+for line in $(seq "$(wc -l </tmp/bodies)"); do
+sed -n "${line}p" /tmp/bodies | curl -sS --fail -o /dev/null -X PUT -H @/dev/fd/3 --data-binary @- "$0" 3<<END || exit
 X-Consul-Token: $token
-END"""
+END
+done"""
 
 
 def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
@@ -56,9 +62,13 @@ def _fill(api: httpx.Client, consul: Consul) -> None:
     wait_for("nodes", lambda: len(consul.api("catalog/nodes?node-meta=mesh-sync:true")) == len(nodes))
     pod = {"POD_NAME": "@POD@", "POD_UID": "@UID@", "POD_IP": "@IP@", "NODE": f"{_NAMING.of(NODE_PREFIX)}@NODE@"}
     template = json.dumps(registrations(**pod, POD_NAMESPACE=_NAMESPACE, SERVICE="@SERVICE@"))
-    for first in range(0, _PODS, _PODS_AT_ONCE):
-        body = [each for number in range(first, first + _PODS_AT_ONCE) for each in _operations(template, number)]
-        consul.run("consul-0", "sh", "-c", _SEND, "127.0.0.1:8500/v1/txn", stdin=f"{consul.token}\n{json.dumps(body)}")
+    bodies = [
+        json.dumps([each for number in range(first, first + _PODS_AT_ONCE) for each in _operations(template, number)])
+        for first in range(0, _PODS, _PODS_AT_ONCE)
+    ]
+    for first in range(0, len(bodies), _TRANSACTIONS_AT_ONCE):
+        lines = "".join(f"{line}\n" for line in (consul.token, *bodies[first : first + _TRANSACTIONS_AT_ONCE]))
+        consul.run("consul-0", "sh", "-c", _SEND, "127.0.0.1:8500/v1/txn", stdin=lines)
 
 
 def _operations(template: str, number: int) -> Iterator[dict[str, Any]]:

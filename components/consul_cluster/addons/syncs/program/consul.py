@@ -7,7 +7,7 @@ from typing import Any
 from .client import Client, Json, StatusError, SyncError
 
 _LARGE_READ_SECONDS = 30
-_BLOCKING_SECONDS = 10
+_BLOCKING_SECONDS = 20
 
 
 class OvertakenError(SyncError):

@@ -146,6 +146,10 @@ class Watch(Generic[T]):
                 found |= {name_of(each): self._convert(each) for each in _objects(self._client, one)}
         return dict(sorted(found.items()))
 
+    def current_one(self, name: Name) -> T | None:
+        """Return one object as it is at this moment. Raises SyncError."""
+        return self.current(name.namespace, fields=f"metadata.name={name.name}").get(name)
+
     def _await_list(self) -> None:
         if not self._listed.wait(_FIRST_LIST_SECONDS):
             raise SyncError(f"Kubernetes has not listed its {self._query.plural} yet")

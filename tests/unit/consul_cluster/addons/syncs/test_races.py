@@ -10,6 +10,9 @@ from consul_cluster.addons.syncs.program.consul import OvertakenError
 from consul_cluster.addons.syncs.program.kubernetes import Name
 from consul_cluster.addons.syncs.program.mesh.cluster_ips import Assignment, fingerprint
 from consul_cluster.addons.syncs.program.mesh.cluster_ips_sync import ClusterIpSync
+from consul_cluster.addons.syncs.program.mesh.pods import MeshPod, PodKey
+from consul_cluster.addons.syncs.program.mesh.readiness import Check
+from consul_cluster.addons.syncs.program.mesh.readiness_sync import ReadinessSync
 from consul_cluster.addons.syncs.program.pod import Pod
 from consul_cluster.addons.syncs.program.services.catalog import EXTERNAL
 from consul_cluster.addons.syncs.program.services.sync import Config, ServiceSync
@@ -73,3 +76,25 @@ def test_a_key_whose_instances_cannot_be_read_hinders_no_other(tmp_path):
     assert next(done) == EXTERNAL
     with pytest.raises(StatusError):
         next(done)
+
+
+def test_a_cache_that_has_missed_a_change_writes_nothing_and_only_then_are_all_slices_listed():
+    key, name = PodKey("n", "shop", "a-1"), Name("shop", "slice")
+    ready, stopping = ({key: MeshPod("a", "", serves, True, not serves)} for serves in (True, False))
+    check = {"Node": "n", "ServiceID": "a-1", "Notes": "shop/a", "Type": "pod-readiness", "Status": "critical"}
+    check = dict.fromkeys(Check._fields, "web") | check
+    for cached, actual, calls in (
+        (ready, ready, ["write"]),
+        (ready, stopping, ["list"]),
+        (stopping, stopping, []),
+    ):
+        made = []
+        consul = SimpleNamespace(read=lambda _: [check], transact=lambda _, made=made: made.append("write"))
+        slices = SimpleNamespace(
+            feed=lambda *_: None,
+            cached=lambda pods=cached: {name: pods},
+            current_one=lambda _, pods=actual: pods,
+            current=lambda pods=actual, made=made: made.append("list") or {name: pods},
+        )
+        ReadinessSync(consul, slices, ["shop"], ["shop"], 0).reconcile([key])
+        assert made == calls

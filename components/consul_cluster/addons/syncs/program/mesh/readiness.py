@@ -39,12 +39,16 @@ class Catalog(NamedTuple):
 
 
 class Change(NamedTuple):
-    """An operation of a transaction. `subject` is its service or its node. A deletion must wait for a grace period."""
+    """An operation of a transaction. `subject` is its service or its node. A deletion must wait for a grace period.
+
+    With `follows_pod`, the slices that list the pod are the reason. Other changes rely on what no slice has.
+    """
 
     pod: PodKey
     subject: str
     operation: Json
     deletes: bool = False
+    follows_pod: bool = False
 
 
 def read_checks(found: Iterable[Json]) -> list[Check]:
@@ -68,7 +72,7 @@ def changes(catalog: Catalog, pods: Pods, answers: Answers, unknown: Collection[
     updates = sorted(_wrong_checks(checks, pods, answers), key=lambda each: each[1])
     return [
         *(_create_node(node) for node, exists in nodes if node in used and not exists),
-        *(_set_check(check, problem) for check, problem in updates),
+        *(_set_check(check, problem, pods) for check, problem in updates),
         *(_delete_instance(check) for check in checks if check.pod not in pods),
         *(_delete_node(node) for node, exists in nodes if exists and node not in used),
     ]
@@ -118,10 +122,11 @@ def _status(problem: str) -> str:
     return "critical" if problem else "passing"
 
 
-def _set_check(check: Check, problem: str) -> Change:
+def _set_check(check: Check, problem: str, pods: Pods) -> Change:
     fields = {key: value for key, value in check._asdict().items() if key != "pod"}
     body = fields | {"Node": check.pod.node, "Status": _status(problem), "Output": problem}
-    return Change(check.pod, check.ServiceName, {"Check": {"Verb": "cas", "Check": body}})
+    follows_pod = check.pod in pods and check.Type != GROUP_CHECK
+    return Change(check.pod, check.ServiceName, {"Check": {"Verb": "cas", "Check": body}}, follows_pod=follows_pod)
 
 
 def _delete_instance(check: Check) -> Change:

@@ -2,21 +2,24 @@
 
 import json
 import time
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from functools import lru_cache
 from urllib.parse import quote
 
 from ..consul import Consul
-from ..kubernetes import Watch
+from ..kubernetes import Name, Watch
 from ..rounds import Sync
 from .envoys import Envoys
 from .pods import OWN_NODES, PodKey, Pods, changed, merged
-from .readiness import Catalog, Check, changes, pods_to_ask, read_checks
+from .readiness import Catalog, Change, Check, changes, pods_to_ask, read_checks
 
 # A new pod may register before an EndpointSlice lists it.
 _GRACE_SECONDS = 20
 
 _TRANSACTION_OPERATIONS = 64
+
+# For more slices than these, one list of all is cheaper than a question about each.
+_MOST_SINGLE_SLICES = 5
 
 
 @lru_cache(maxsize=1)
@@ -44,6 +47,8 @@ class ReadinessSync(Sync[PodKey]):
         """The types of the checks of unready pods."""
         self._dead_since: dict[PodKey, float] = {}
         self._overdue: set[PodKey] = set()
+        self._suspects: set[PodKey] = set()
+        """What the last audit has found. The cache may be the cause."""
         slices.feed(self, lambda _name, old, new: changed(old, new))
 
     def ask_envoys(self) -> None:
@@ -54,25 +59,43 @@ class ReadinessSync(Sync[PodKey]):
         """Compare all checks and nodes with the pods, and note for how long each has had no pod."""
         now, nodes = time.monotonic(), self._nodes()
         checks, occupied = _parse_checks(self._consul.read_large(f"health/state/any?{OWN_NODES}"))
-        pods, unknown = self._current_pods()
+        slices = self._slices.current()
+        pods = merged(slices.values())
         empty = {node: node in nodes for node in (nodes | {key.node for key in pods}) - occupied}
-        found = changes(Catalog(checks, empty), pods, self._envoys.answers, unknown)
+        found = changes(Catalog(checks, empty), pods, self._envoys.answers, self._unknown(slices))
         self._types = _types_of_unready(checks, pods)
         self._dead_since = {each.pod: self._dead_since.get(each.pod, now) for each in found if each.deletes}
         self._overdue = {key for key, since in self._dead_since.items() if now - since >= _GRACE_SECONDS}
         # A round corrects the whole service of a pod, so one pod of each is enough.
-        return {each.subject: each.pod for each in found if not each.deletes or each.pod in self._overdue}.values()
+        self._suspects = {*{each.subject: each.pod for each in self._due(found)}.values()}
+        return self._suspects
 
     def reconcile(self, keys: Sequence[PodKey]) -> Sequence[PodKey]:
         """Read the catalog first, so that the check-and-set fails if the other pod has written something newer."""
-        catalog = self._read_catalog({*keys})
-        pods, unknown = self._current_pods()
-        self._types |= _types_of_unready(catalog.checks, pods)
-        found = changes(catalog, pods, self._envoys.answers, unknown)
-        operations = [each.operation for each in found if not each.deletes or each.pod in self._overdue]
+        catalog, slices = self._read_catalog({*keys}), self._slices.cached()
+        found = self._plan(catalog, slices)
+        if not (self._suspects.isdisjoint(keys) and self._are_current(found, slices)):
+            found = self._plan(catalog, self._slices.current())
+        operations = [each.operation for each in found]
         for first in range(0, len(operations), _TRANSACTION_OPERATIONS):
             self._consul.transact(operations[first : first + _TRANSACTION_OPERATIONS])
         return keys
+
+    def _plan(self, catalog: Catalog, slices: Mapping[Name, Pods]) -> list[Change]:
+        pods = merged(slices.values())
+        self._types |= _types_of_unready(catalog.checks, pods)
+        return self._due(changes(catalog, pods, self._envoys.answers, self._unknown(slices)))
+
+    def _due(self, found: Iterable[Change]) -> list[Change]:
+        return [each for each in found if not each.deletes or each.pod in self._overdue]
+
+    def _are_current(self, found: Sequence[Change], slices: Mapping[Name, Pods]) -> bool:
+        """Return whether the changes follow from a few slices, and Kubernetes confirms these."""
+        if not all(each.follows_pod for each in found):
+            return False
+        keys = {each.pod for each in found}
+        names = [name for name, pods in slices.items() if not pods.keys().isdisjoint(keys)]
+        return len(names) <= _MOST_SINGLE_SLICES and all(self._slices.current_one(n) == slices[n] for n in names)
 
     def _read_catalog(self, keys: set[PodKey]) -> Catalog:
         """Return the nodes of these pods, and their whole services: an instance's health may depend on the others."""
@@ -86,13 +109,12 @@ class ReadinessSync(Sync[PodKey]):
     def _nodes(self) -> set[str]:
         return {each["Node"] for each in self._consul.read(f"catalog/nodes?{OWN_NODES}")}
 
-    def _current_pods(self) -> tuple[Pods, set[str]]:
-        """Return the pods, and the namespaces whose pods are unknown.
+    def _unknown(self, slices: Iterable[Name]) -> set[str]:
+        """Return the namespaces whose pods are unknown.
 
         A Service has a slice also without pods. If somebody has deleted the Service, its pods must not count as dead.
         """
-        slices = self._slices.current()
-        return merged(slices.values()), self._namespaces - {name.namespace for name in slices}
+        return self._namespaces - {name.namespace for name in slices}
 
 
 def _types_of_unready(checks: Iterable[Check], pods: Pods) -> dict[PodKey, str]:

@@ -127,7 +127,7 @@ class ServiceSync(Sync[Name]):
     def _read_kubernetes(self, key: Name) -> Wanted:
         service, slices = None, dict[Name, Slice]()
         if key.namespace in self._config.namespaces:
-            service = self.services.current(key.namespace, fields=f"metadata.name={key.name}").get(key)
+            service = self.services.current_one(key)
         if isinstance(service, Registration):
             slices = self.slices.current(key.namespace, labels=f"{SERVICE_LABEL}={key.name}")
         return self._wanted(key, service, slices.values())
