@@ -8,6 +8,7 @@ import shutil
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import ClassVar
 
 from tools.toolchain import cache as store
 from tools.toolchain import golang
@@ -195,31 +196,31 @@ class ConsulImagePart(Part):
 
 
 @dataclass(frozen=True)
-class EnvoyImagePart(Part):
+class ImagePart(Part):
+    """The archive of a container image with one name."""
+
+    recipe: ClassVar[str]
+    """The module that packs it."""
+    image: str = field(kw_only=True)
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield the recipe and the image's name."""
+        yield from super().ingredients()
+        yield self.image.encode()
+        for name in ("image_writer.py", "shared_libraries.py", self.recipe):
+            yield (HERE / name).read_bytes()
+
+
+class EnvoyImagePart(ImagePart):
     """The archive of Envoy's container image."""
 
-    image: str = field(kw_only=True)
-
-    def ingredients(self) -> Iterator[bytes]:
-        """Yield the recipe and the image's name."""
-        yield from super().ingredients()
-        yield self.image.encode()
-        for name in ("image_writer.py", "shared_libraries.py", "envoy_archive.py"):
-            yield (HERE / name).read_bytes()
+    recipe = "envoy_archive.py"
 
 
-@dataclass(frozen=True)
-class PythonImagePart(Part):
+class PythonImagePart(ImagePart):
     """The archive of Python's container image."""
 
-    image: str = field(kw_only=True)
-
-    def ingredients(self) -> Iterator[bytes]:
-        """Yield the recipe and the image's name."""
-        yield from super().ingredients()
-        yield self.image.encode()
-        for name in ("image_writer.py", "shared_libraries.py", "python_archive.py"):
-            yield (HERE / name).read_bytes()
+    recipe = "python_archive.py"
 
 
 @dataclass(frozen=True)
