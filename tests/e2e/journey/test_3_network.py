@@ -153,7 +153,8 @@ def test_each_role_has_its_own_service_account(consul: Consul) -> None:
     jobs = [job for job in consul.objects("jobs") if "ownerReferences" not in job["metadata"]]
     owners = [*consul.objects("statefulsets"), *jobs]
     accounts = sorted(owner["spec"]["template"]["spec"]["serviceAccountName"] for owner in owners)
-    assert accounts == ["consul", "consul-acl", "consul-client", "consul-health", "consul-preflight", "consul-snapshot"]
+    roles = ("acl", "client", "health", "preflight", "snapshot", "sync-image")
+    assert accounts == ["consul", *(f"consul-{role}" for role in roles)]
 
 
 def test_every_pod_resolves_consuls_names(callers: dict[str, tuple[Consul, str]]) -> None:
