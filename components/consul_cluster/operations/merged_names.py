@@ -5,16 +5,15 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
+from consul_cluster.addons.syncs.program.services.instances import NAMESPACE_META
 from consul_cluster.addons.syncs.program.services.name_owners import is_merged, name_owners
 from consul_cluster.operations.server import Server
-
-_NAMESPACE_META = "k8s-namespace"
 
 
 def name_paths(settings: Mapping[str, Any]) -> dict[str, str]:
     """Return for each namespace the path of Consul's API that lists its services; none if no name can merge. Pure."""
     namespaces = listed_setting(settings, "clientNamespaces") or ()
-    filters = {each: f'ServiceKind == "" and ServiceMeta["{_NAMESPACE_META}"] == "{each}"' for each in namespaces}
+    filters = {each: f'ServiceKind == "" and ServiceMeta["{NAMESPACE_META}"] == "{each}"' for each in namespaces}
     can_merge = len(filters) > 1 or settings.get("externalServices")
     return {each: f"catalog/services?stale&filter={quote(own)}" for each, own in filters.items() if can_merge}
 
@@ -32,7 +31,7 @@ def merged_names(server: Server, settings: Mapping[str, Any]) -> Iterator[str]:
 def namespaces_of(server: Server, name: str) -> set[str]:
     """Return the namespaces in which a service has instances."""
     metas = (each["ServiceMeta"] for each in server.call(f"catalog/service/{name}?stale"))
-    return {meta[_NAMESPACE_META] for meta in metas if meta and _NAMESPACE_META in meta}
+    return {meta[NAMESPACE_META] for meta in metas if meta and NAMESPACE_META in meta}
 
 
 def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, Any]) -> tuple[str, str] | None:

@@ -107,13 +107,13 @@ class Watch(Generic[T]):
         self._cache: dict[Name, tuple[str, T]] = {}
         self._version = ""
         self._listed = Event()
-        self._on_list: list[Callable[[], None]] = []
-        self._on_change: list[Callable[[Name, T | None, T | None], None]] = []
+        self._on_list: Callable[[], None] = lambda: None
+        self._on_change: Callable[[Name, T | None, T | None], None] = lambda _name, _old, _new: None
 
     def feed(self, sync: Sync[Key], keys_of: Callable[[Name, T | None, T | None], Iterable[Key]]) -> None:
         """Request a round for the keys of each change, from the old and the new value. A new list starts an audit."""
-        self._on_list.append(sync.request_audit)
-        self._on_change.append(lambda name, old, new: sync.request(keys_of(name, old, new)))
+        self._on_list = sync.request_audit
+        self._on_change = lambda name, old, new: sync.request(keys_of(name, old, new))
 
     def start(self, tasks: Tasks, name: str, *, decides_readiness: bool = True) -> None:
         """Follow the objects from now on."""
@@ -179,8 +179,7 @@ class Watch(Generic[T]):
             version = _version(page)
         self._cache, self._version = cache, version
         self._listed.set()
-        for notify in self._on_list:
-            notify()
+        self._on_list()
 
     def _watch(self, opened: Callable[[], None]) -> None:
         path = self._query.path(
@@ -209,8 +208,7 @@ class Watch(Generic[T]):
             new = self._convert(found)
             self._cache[name] = (_version(found), new)
         if new != old:
-            for notify in self._on_change:
-                notify(name, old, new)
+            self._on_change(name, old, new)
 
     def _is_ahead(self) -> bool:
         """Return whether Kubernetes has gone back to an older version, as after a restore of its database.

@@ -72,9 +72,9 @@ class ReadinessSync(Sync[PodKey]):
 
     def reconcile(self, keys: Sequence[PodKey]) -> Sequence[PodKey]:
         """Read the catalog first, so that the check-and-set fails if the other pod has written something newer."""
-        catalog, slices = self._read_catalog({*keys}), self._slices.cached()
-        found = self._plan(catalog, slices)
-        if not (self._suspects.isdisjoint(keys) and self._are_current(found, slices)):
+        catalog = self._read_catalog({*keys})
+        found = self._plan_from_cache(catalog) if self._suspects.isdisjoint(keys) else None
+        if found is None:
             found = self._plan(catalog, self._slices.current())
         operations = [each.operation for each in found]
         for first in range(0, len(operations), _TRANSACTION_OPERATIONS):
@@ -89,13 +89,15 @@ class ReadinessSync(Sync[PodKey]):
     def _due(self, found: Iterable[Change]) -> list[Change]:
         return [each for each in found if not each.deletes or each.pod in self._overdue]
 
-    def _are_current(self, found: Sequence[Change], slices: Mapping[Name, Pods]) -> bool:
-        """Return whether the changes follow from a few slices, and Kubernetes confirms these."""
-        if not all(each.follows_pod for each in found):
-            return False
+    def _plan_from_cache(self, catalog: Catalog) -> list[Change] | None:
+        """Return the changes if they follow from a few slices, and Kubernetes confirms these."""
+        slices = self._slices.cached()
+        found = self._plan(catalog, slices)
         keys = {each.pod for each in found}
         names = [name for name, pods in slices.items() if not pods.keys().isdisjoint(keys)]
-        return len(names) <= _MOST_SINGLE_SLICES and all(self._slices.current_one(n) == slices[n] for n in names)
+        if len(names) > _MOST_SINGLE_SLICES or not all(each.follows_pod for each in found):
+            return None
+        return found if all(self._slices.current_one(name) == slices[name] for name in names) else None
 
     def _read_catalog(self, keys: set[PodKey]) -> Catalog:
         """Return the nodes of these pods, and their whole services: an instance's health may depend on the others."""
