@@ -238,7 +238,9 @@ def test_prometheus_finds_each_envoy(mesh: Consul, stack: Stack, settings: dict[
     consul.kubectl("wait", "--for=condition=Established", *definitions)
     stack.configure(settings | {"monitoring": "operator"})
     stack.up()
-    (monitor,) = (each["spec"] for each in consul.objects("podmonitors"))
+    monitors = {each["metadata"]["name"]: each["spec"] for each in consul.objects("podmonitors")}
+    del monitors["consul-syncs"]
+    (monitor,) = monitors.values()
     ((label,), (endpoint,)) = monitor["selector"]["matchLabels"].items(), monitor["podMetricsEndpoints"]
     found = mesh.objects("pods", f"--selector={'='.join(label)}")
     assert monitor["namespaceSelector"] == {"matchNames": ["mesh"]}
