@@ -29,8 +29,8 @@ def create_image_check(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> J
     settings, image = cluster.settings, cluster.settings.sync_image
     container = script_container(image, CHECK_COMMAND, {}, settings.client_resources)
     advice = (
-        f"The syncs need {PROJECT}:syncImage = {image}, and none has been changed. If the nodes cannot pull it, "
-        f"mirror docker.io/library/{DEFAULT_SYNC_IMAGE} to a registry that they can reach, set syncImage to the copy, "
-        "and run pulumi up"
+        f"The syncs need {PROJECT}:syncImage = {image}, and none has been changed. It must have python3. "
+        f"If the nodes cannot pull it, mirror docker.io/library/{DEFAULT_SYNC_IMAGE} to a registry that they can "
+        "reach, set syncImage to the copy, and run pulumi up"
     )
     return create_check(cluster.naming.of(IMAGE_CHECK), cluster, container, waivers(settings, image), opts, advice)
