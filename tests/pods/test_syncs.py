@@ -199,6 +199,8 @@ def test_the_rules_follow_their_config_map_and_a_large_namespace_hinders_no_othe
         wait_for("Event", lambda: messages() == ["Entries in effect: 1"], WATCHED_SECONDS)
         kubernetes.apply(namespace, rules("own", allowing("db", "other") | {"Sorces": []}))
         wait_for("refusal", lambda: "Consul refuses service-intentions/db" in messages()[0], WATCHED_SECONDS)
+        kubernetes.apply(namespace, rules("own", allowing("db", "web") | {"Sources": [None]}))
+        wait_for("refusal of what crashes a leader", lambda: "the item null" in messages()[0], WATCHED_SECONDS)
         assert '"web"' in json.dumps(agent.api.get("config/service-intentions").json())
         kubernetes.delete(namespace, rules("own"))
         wait_for("deletion", lambda: agent.api.get("config/service-intentions").json() == [], WATCHED_SECONDS)

@@ -6,9 +6,11 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
+from consul_cluster.addons.syncs.program.client import StatusError
 from consul_cluster.addons.syncs.program.teams.checks import Team
 from consul_cluster.addons.syncs.program.teams.plan import Marks, make_plan
 from consul_cluster.addons.syncs.program.teams.re2_syntax import is_re2
+from consul_cluster.addons.syncs.program.teams.sync import is_refusal
 from consul_cluster.addons.team_rules.team_services import TEAM_KINDS, TEAM_MARK, team_services
 from consul_cluster.basics.identity import MARK
 from tests.support.graph import development
@@ -90,6 +92,9 @@ def test_an_entry_as_people_save_it(text):
         (DB | {"Meta": {"a": "b" * 100000}}, "at most 100000"),
         ([DB, DB], "keep one"),
         ('{"Kind": "service-defaults", "Name": "db", "MaxInboundConnections": NaN}', "not JSON"),
+        ('{"Kind": "service-defaults", "Name": "db", "MaxInboundConnections": 1e999}', "too large"),
+        (DB | {"UpstreamConfig": {"Overrides": [None]}}, "the item null"),
+        (DB | {"Kind": "service-intentions", "Sources": [{"Name": "web", "Permissions": [[None]]}]}, "the item null"),
         pytest.param('{"a":' * 99 + "1" + "}" * 99, "allowed: at most 50", id="deep"),
         pytest.param("[" * 99_999, "not JSON", id="endless"),
     ],
@@ -117,6 +122,21 @@ def test_the_event_has_consuls_reasons():
         "a: Consul refuses service-defaults/db: too long",
         "the removed entry service-defaults/web stays until no other needs it: in use",
     ]
+
+
+@pytest.mark.parametrize(
+    ("status", "reason", "refused"),
+    [
+        (500, "rpc error making call: Sources[0].Name is required", True),
+        (400, "Request decoding failed: unexpected EOF", True),
+        (500, "No cluster leader", False),
+        (500, "EOF", False),
+        (500, "rpc error getting client: failed to get conn: connection reset by peer", False),
+        (429, "rate limit exceeded", False),
+    ],
+)
+def test_the_failure_of_a_server_is_not_the_teams_mistake(status, reason, refused):
+    assert is_refusal(StatusError("Consul", status, reason)) == refused
 
 
 KEYS = st.sampled_from(["Name", "name", "Kind", "Meta", "Routes", "Redirect", "Failover", "Service", "Peer", ""])

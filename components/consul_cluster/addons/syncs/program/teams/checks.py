@@ -7,6 +7,7 @@ import re
 from collections.abc import Collection, Iterator
 from dataclasses import dataclass
 from itertools import chain
+from math import inf
 from typing import Any, cast
 
 from ..client import Json
@@ -88,6 +89,11 @@ def _form_problem(value: Any, team: Team) -> str:
         return f"it has {levels} levels; allowed: at most {_MOST_LEVELS}"
     if len({*map(letters, entry)}) < len(entry) or not all(key.isascii() for each in _maps(entry) for key in each):
         return "a key appears in two spellings, or has a character that is not ASCII"
+    # Consul's leader crashes on null among Sources, Permissions, Providers or Overrides, also in each retry.
+    if any(isinstance(each, list) and None in each for each in _values(entry)):
+        return "a list has the item null: remove that item"
+    if any(each in (inf, -inf) for each in _values(entry)):
+        return "a number is too large"
     if kind not in team.kinds:
         return f"Kind = {_shown(kind)} cannot be used; allowed: {', '.join(team.kinds)}"
     if not isinstance(name, str) or name == "*":
@@ -155,8 +161,12 @@ def _levels(value: Any) -> Iterator[list[Any]]:
         level = [own for each in inner if not isinstance(each, str | int | float | None) for own in each]
 
 
+def _values(value: Any) -> Iterator[Any]:
+    return chain.from_iterable(_levels(value))
+
+
 def _maps(value: Any) -> list[Json]:
-    return [each for level in _levels(value) for each in level if isinstance(each, dict)]
+    return [each for each in _values(value) if isinstance(each, dict)]
 
 
 def _number(value: Any, key: str) -> float:

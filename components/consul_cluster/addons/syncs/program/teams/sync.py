@@ -1,5 +1,6 @@
 """The rounds of the rules sync. Each namespace has its own, so that no team waits for another."""
 
+import re
 import time
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -20,7 +21,10 @@ _MOST_PASSES = 5
 # Kubernetes deletes an Event after an hour.
 _EVENT_SECONDS = 600
 
-_NO_LEADER = ("No cluster leader", "leadership lost while committing log")
+# Consul answers 500 for a wrong entry, but also if a server cannot reach the leader.
+_SERVER_FAILURE = re.compile(
+    r"rpc error getting client|(No cluster leader|leadership lost while committing log|EOF|i/o deadline reached)$"
+)
 
 
 @dataclass(frozen=True)
@@ -35,6 +39,11 @@ class Config:
     """NAMESPACE/SERVICE for each service whose entries a team may write."""
     team_mark: str
     stack_mark: str
+
+
+def is_refusal(error: StatusError) -> bool:
+    """Return whether a write has failed because of its entry."""
+    return error.status in (400, 403) or (error.status == 500 and not _SERVER_FAILURE.search(error.reason))
 
 
 class RulesSync(Sync[str]):
@@ -88,8 +97,8 @@ class RulesSync(Sync[str]):
         try:
             self._pod.consul.check_and_set(method, path, change.modify_index, change.entry)
         except StatusError as error:
-            if error.status not in (400, 403, 500) or error.reason.endswith(_NO_LEADER):
-                raise
+            if not is_refusal(error):
+                raise SyncError(f"{change.id}: {error}") from None
             # The prefix depends on which server has answered.
             return error.reason.removeprefix("rpc error making call: ")[:400] or str(error)
         return ""
