@@ -91,7 +91,7 @@ CASES: list[tuple[str, dict[str, Any], dict[int, set[str]]]] = [
     (
         "stalled_sync",
         {"server_replicas": 1, "client_replicas": 0, "client_namespaces": ("shop",), "register_services": True},
-        {19: set(), 25: set(), 29: STALLED, 35: set(), 47: STALLED, 57: STALLED},
+        {19: set(), 25: set(), 29: STALLED, 35: set(), 47: STALLED, 52: STALLED},
     ),
     (
         "power_cut",

@@ -56,16 +56,18 @@ class Syncs(AddOn):
 
 
 def _stalled_alert(naming: Naming, name: str) -> dict[str, Any]:
-    """Return the alert for a task that neither pod gets done. Pods that are gone, or not scraped, count too."""
+    """Return the alert for a task that neither pod gets done. Pods that are gone, or not scraped, count too.
+
+    The result has no labels: pods in a crash loop would change them, and so restart the alert's wait.
+    """
     ages = f'{AGE_METRIC}{{namespace="{naming.namespace}", sync="{name}"}}'
     rule = alert_rule(
         naming,
         "ConsulSyncStalled",
-        f"min by (task) ({ages}) > {_STALLED_SECONDS} or absent({ages})",
+        f"(max(min by (task) ({ages})) or vector(Inf)) > {_STALLED_SECONDS}",
         minutes=5,
         severity="warning",
-        summary=f"no pod of {name} reports a good round"
-        "{{ with $labels.task }} of the task {{ . }}{{ end }}, so changes in Kubernetes may not reach Consul",
+        summary=f"no pod of {name} reports a good round, so changes in Kubernetes may not reach Consul",
         action=f"Read `kubectl -n {naming.namespace} logs deployment/{name}`. If it shows no failure, let Prometheus "
         f"scrape the port {HEALTH_PORT} of these pods.",
         page="docs/monitor",
