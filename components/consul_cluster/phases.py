@@ -163,7 +163,7 @@ def lay_foundation(
 def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, after `others`, the checks of add-ons.
 
-    If it ran beside one that fails, the next update would not run it again, and could then restart no server.
+    A pre-flight check that passed in a failed update would not run again, so the next could not restart servers.
     """
     steps.done(*others)
     cluster = base.cluster

@@ -29,7 +29,7 @@ def create_image_check(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> J
     settings, image = cluster.settings, cluster.settings.sync_image
     container = script_container(image, CHECK_COMMAND, {}, settings.client_resources)
     advice = (
-        f"The syncs need {PROJECT}:syncImage = {image}, and none has been changed. It must have python3. "
+        f"The syncs need {PROJECT}:syncImage = {image} to have Python 3.11 or later. No sync has changed. "
         f"If the nodes cannot pull it, mirror docker.io/library/{DEFAULT_SYNC_IMAGE} to a registry that they can "
         "reach, set syncImage to the copy, and run pulumi up"
     )

@@ -62,6 +62,26 @@ def test_a_pod_that_has_written_outdated_addresses_corrects_them_and_tells_the_e
     assert consul.defaults == {"ModifyIndex": 4, "Meta": {"cluster-ips": fingerprint(NEW)}}
 
 
+def test_a_pod_that_repeats_a_write_between_the_others_write_and_its_hash_tells_the_envoys():
+    consul = Addresses()
+    late, quick = (ClusterIpSync(Pod(consul, None, None), None, [], [], {}) for _ in range(2))
+    quick._publish(OLD, consul.defaults)
+
+    def overtaken_check_and_set(*arguments):
+        del consul.check_and_set
+        late._publish(OLD, consul.defaults)
+        consul.check_and_set(*arguments)
+
+    consul.check_and_set = overtaken_check_and_set
+    quick._publish(NEW, consul.defaults)
+    assert consul.in_envoys == ["10.0.0.1"]
+    late._publish(NEW, consul.defaults)
+    assert consul.in_envoys == ["10.0.0.1", "10.0.0.2"]
+    for sync in (quick, late, late, quick):
+        sync._publish(NEW, consul.defaults)
+    assert consul.defaults == {"ModifyIndex": 5, "Meta": {"cluster-ips": fingerprint(NEW)}}
+
+
 def test_a_key_whose_instances_cannot_be_read_hinders_no_other(tmp_path):
     def read(path):
         if path.startswith("health/service/a%2F%2Fb?"):

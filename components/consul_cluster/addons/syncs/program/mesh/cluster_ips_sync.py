@@ -26,6 +26,9 @@ from .pods import OWN_NODES, Pods, merged
 _PROXIES = quote('Kind == "connect-proxy"')
 _HASH_META = "cluster-ips"
 
+# In place of the hash, it makes the next round of each pod write all addresses.
+_OUTDATED = "outdated"
+
 
 class Scope(Enum):
     """What a round reads."""
@@ -53,10 +56,10 @@ class ClusterIpSync(Sync[Scope]):
         self._entries: list[Entry] = []
         self._sent: dict[str, Assignment] = {}
         """What this pod has written. Consul cannot list the addresses."""
-        self._doubtful: set[tuple[str, Assignment]] = set()
-        """What it has written in rounds that did not end well. It may have undone the other pod's writes."""
+        self._doubtful: set[tuple[str, tuple[str, ...]]] = set()
+        """Its writes that no check-and-set and no later round has confirmed. They may have undone the other pod's."""
         self._published = ""
-        """The hash of the last round, if that has ended well."""
+        """What the last round has left in proxy-defaults, if it has ended well."""
 
     def audit(self) -> list[Scope]:
         """Ask for a round that reads everything."""
@@ -109,23 +112,19 @@ class ClusterIpSync(Sync[Scope]):
         known = self._sent if old in (new, fingerprint(self._sent)) else {}
         self._sent = {name: each for name, each in wanted.items() if known.get(name) == each}
         missing = sorted(wanted.items() - self._sent.items())
-        if missing:
-            self._require_unchanged(defaults)
+        # This stands in for the check-and-set that Consul lacks for addresses.
+        if missing and self._read_defaults() != defaults:
+            raise OvertakenError
         for name, assignment in missing:
-            self._doubtful.add((name, assignment))
+            self._doubtful.add((name, assignment.addresses))
             self._consul.write("internal/service-virtual-ip", request_body(name, assignment))
             self._sent[name] = assignment
         # Envoys may have got an outdated address from this pod, so the entry must change even if its hash is right.
-        if old == new and not self._doubtful <= wanted.items():
-            new = "outdated"
+        if old == new and any(wanted.get(name, Assignment(0, ())).addresses != sent for name, sent in self._doubtful):
+            new = _OUTDATED
         if old != new:
             entry = defaults | {"Meta": meta | {_HASH_META: new}}
             self._consul.check_and_set("PUT", "config", defaults.get("ModifyIndex", 0), entry)
-        elif missing:
-            self._require_unchanged(defaults)
-        self._doubtful, self._published = set(), new
-
-    def _require_unchanged(self, defaults: Json) -> None:
-        """Stand in for the check-and-set that Consul lacks for addresses."""
-        if self._read_defaults() != defaults:
-            raise OvertakenError
+        if old != new or not missing:
+            self._doubtful = set()
+        self._published = new

@@ -41,7 +41,7 @@ class Catalog(NamedTuple):
 class Change(NamedTuple):
     """An operation of a transaction. `subject` is its service or its node. A deletion must wait for a grace period.
 
-    With `follows_pod`, the slices that list the pod are the reason. Other changes rely on what no slice has.
+    With `follows_pod`, a change in the slices that list the pod is the cause. Others rely on what no slice has.
     """
 
     pod: PodKey

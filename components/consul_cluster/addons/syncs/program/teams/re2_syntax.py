@@ -28,7 +28,7 @@ _MOST_REPETITIONS = 1000
 
 
 def is_re2(pattern: str) -> bool:
-    """Return whether RE2 may accept a pattern. It has further limits, such as the names of scripts and the size."""
+    """Return whether RE2 may accept a pattern. It has further limits, such as Unicode's scripts and the size."""
     position, depth, has_operand, last = 0, 0, False, ""
     while position < len(pattern):
         if not (token := _TOKEN.match(pattern, position)):
