@@ -28,7 +28,7 @@ def place_rules(written: Sequence[Rule], pods: Sequence[MeshPod], public: set[st
     for rule in rules:
         document, entry = rule
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
-        yield from (Note(document.source, "", f"Envoy would reject it: {text}") for text in value_problems(entry))
+        yield from (Note(document.source, "", f"it would not work: {text}") for text in value_problems(entry))
         if rule in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
             text = "it belongs in the stack's configEntries, because a team cannot own it (docs/how-to/convert.md)"

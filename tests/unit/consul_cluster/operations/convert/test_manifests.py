@@ -200,7 +200,9 @@ def test_without_the_injector_no_pod_joins_by_default():
 
 def test_a_value_that_the_sync_would_refuse_is_a_to_do():
     router = resource("ServiceRouter", "web", routes=[{"match": {"http": {"pathRegex": "/(?!a)"}}}])
-    assert "Envoy would reject it" in Converted(pod(), service(), HTTP, router).to_do
+    assert "allowed: a regular expression of RE2" in Converted(pod(), service(), HTTP, router).to_do
+    unfinished = resource("ServiceIntentions", "web", destination={"name": "web"}, sources=[None])
+    assert "the item null" in Converted(pod(), service(), unfinished).to_do
     for annotations, said in (
         ({"service_name": "no"}, "read as a boolean"),
         ({"service_meta_a": "ü" * 300}, "refused"),

@@ -65,7 +65,12 @@ def belongs_to(entry: Json, team: Team) -> bool:
 
 
 def value_problems(entry: Json) -> Iterator[str]:
-    """Yield the values that Consul passes on unchecked, and that Envoy rejects. It could then miss other updates."""
+    """Yield the values that Consul does not check. An Envoy that rejects one could miss other updates."""
+    # Consul's leader crashes on null among Sources, Permissions, Providers or Overrides, also in each retry.
+    if any(isinstance(each, list) and None in each for each in _values(entry)):
+        yield "a list has the item null: remove that item"
+    if any(each in (inf, -inf) for each in _values(entry)):
+        yield "a number is too large"
     yield from _balancer_problems(entry)
     for match in _below(entry, "routes", "match"):
         for pattern in (each for part in _maps(match) for each in _below(part, "pathregex|regex")):
@@ -89,11 +94,6 @@ def _form_problem(value: Any, team: Team) -> str:
         return f"it has {levels} levels; allowed: at most {_MOST_LEVELS}"
     if len({*map(letters, entry)}) < len(entry) or not all(key.isascii() for each in _maps(entry) for key in each):
         return "a key appears in two spellings, or has a character that is not ASCII"
-    # Consul's leader crashes on null among Sources, Permissions, Providers or Overrides, also in each retry.
-    if any(isinstance(each, list) and None in each for each in _values(entry)):
-        return "a list has the item null: remove that item"
-    if any(each in (inf, -inf) for each in _values(entry)):
-        return "a number is too large"
     if kind not in team.kinds:
         return f"Kind = {_shown(kind)} cannot be used; allowed: {', '.join(team.kinds)}"
     if not isinstance(name, str) or name == "*":
