@@ -58,7 +58,8 @@ class ReadinessSync(Sync[PodKey]):
     def audit(self) -> Iterable[PodKey]:
         """Compare all checks and nodes with the pods, and note for how long each has had no pod."""
         now, nodes = time.monotonic(), self._nodes()
-        checks, occupied = _parse_checks(self._consul.read_large(f"health/state/any?{OWN_NODES}"))
+        # A follower needs five times as long to fetch them from the leader. No write relies on them.
+        checks, occupied = _parse_checks(self._consul.read_large(f"health/state/any?stale&{OWN_NODES}"))
         slices = self._slices.current()
         pods = merged(slices.values())
         empty = {node: node in nodes for node in (nodes | {key.node for key in pods}) - occupied}
