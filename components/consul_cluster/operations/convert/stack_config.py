@@ -1,8 +1,15 @@
-"""The settings that the preview accepts, and their text for Pulumi.STACK.yaml."""
+"""The settings that the preview accepts, and their text for Pulumi.STACK.yaml.
+
+A validation takes as long as the settings are large, so parts are validated together. Only a refused group is halved.
+"""
 
 import json
-from collections.abc import Sequence
+import re
+from bisect import bisect_left
+from collections.abc import Iterator, Sequence
+from itertools import chain, groupby
 from textwrap import indent
+from typing import Any
 
 from consul_cluster.addons.config_entries.stack_entries import unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import unusable_gateways
@@ -14,7 +21,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.operations.convert.outcomes import Carried, Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
-from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, merged
+from consul_cluster.operations.convert.trees import Tree, leaves, list_at, map_at, text_at
 from consul_cluster.operations.convert.yaml_text import dump
 from consul_cluster.settings import Problem, SettingsError
 from consul_cluster.settings.problems import NOT_SHOWN
@@ -31,44 +38,150 @@ _UNSUPPORTED = {
     "enable_mesh_gateway_wan_federation": "global.federation",
 }
 
+# The lists that grow with the number of services. Their items do not depend on each other.
+_LONG_LISTS = ("serviceLogins", "configEntries")
+
+# These come last, each after what it needs. An image that is too old for gateways is left out, rather than they.
+_ORDER = ("", *_LONG_LISTS, "apiGateways", "image")
+
+
+class Fallback(Carried):
+    """A part that gives way to all others, such as a chart's default. Its refusal needs no action."""
+
+    __slots__ = ()
+
+
+class _DifferentValuesError(Exception):
+    """Two parts have different values for one key."""
+
+
+_Verdict = tuple[Carried, str]
+"""A part, and why it is left out; an empty string if it is accepted."""
+
 
 def stack_config(parts: Sequence[Carried]) -> tuple[str, list[Note]]:
-    """Return the block `config:` with each part that fits those before it, and a note for each other part."""
-    config: Tree = {}
-    comments: dict[str, list[str]] = {}
-    notes: list[Note] = []
-    # A refused part gets a second try at the end: an intention may need a gateway, which needs other entries.
-    queue = [*parts]
-    for index, part in enumerate(queue):
-        reason = _refusal(config, part.settings)
-        if reason and index < len(parts):
-            queue.append(part)
-        elif reason:
-            notes.append(Note(part.source, part.key, reason))
-        else:
-            config = merged(config, part.settings, joins_lists=True)
-            above = comments.setdefault(next(iter(part.settings)), [])
-            above += [each for each in part.comments if each not in above]
-    if "storageClass" not in config:
-        config["storageClass"], comments["storageClass"] = _REQUIRED["storageClass"], [f"# {_STORAGE_GUESS}"]
+    """Return the block `config:` with each part that fits the others, and a note for each other part."""
+    unfit = [(part, _unfit(part.settings)) for part in parts]
+    pending = sorted((part for part, reason in unfit if not reason), key=_stage)
+    accepted: list[Carried] = []
+    refused: list[_Verdict] = []
+    # A refused part gets a second try: an intention may need a gateway, which needs other entries.
+    for _ in range(2):
+        refused = []
+        for (_, stage), group in groupby(pending, _stage):
+            config, key = _with({}, accepted), _ORDER[stage]
+            if key in _LONG_LISTS:
+                verdicts = [*_list_verdicts(config, [*group], key)]
+            else:
+                verdicts = [*_verdicts(config if key else _shortened(config), [*group])]
+            accepted += [part for part, reason in verdicts if not reason]
+            refused += [(part, reason) for part, reason in verdicts if reason]
+        pending = [part for part, _ in refused]
+    notes = [_note(part, reason, accepted) for part, reason in (*unfit, *refused) if reason]
+    if not any("storageClass" in part.settings for part in accepted):
+        accepted.append(Carried("", "", {"storageClass": _REQUIRED["storageClass"]}, [f"# {_STORAGE_GUESS}"]))
         notes.append(Note("", "", f"the files name no StorageClass. {_STORAGE_GUESS}", needs_action=False))
+    return _text(accepted), notes
+
+
+def _stage(part: Carried) -> tuple[bool, int]:
+    return isinstance(part, Fallback), max(_ORDER.index(key) if key in _ORDER else 0 for key in part.settings)
+
+
+def _note(part: Carried, reason: str, accepted: Sequence[Carried]) -> Note:
+    if "storageClass" in part.settings and any(each.source == "--storage-class" for each in accepted):
+        return Note(part.source, part.key, "--storage-class overrides it", needs_action=False)
+    return Note(part.source, part.key, reason, needs_action=not isinstance(part, Fallback))
+
+
+def _text(parts: Sequence[Carried]) -> str:
+    config, comments = _with({}, parts), dict[str, list[str]]()
+    for part in parts:
+        comments.setdefault(next(iter(part.settings)), []).extend(part.comments)
     keys = [entry.key for entry in Settings.entries() if entry.key in config]
-    block = "".join(dump({f"{PROJECT}:{key}": config[key]}, comments.get(key, ())) for key in keys)
-    return f"config:\n{indent(block, '  ')}", notes
+    block = "".join(dump({f"{PROJECT}:{key}": config[key]}, [*dict.fromkeys(comments.get(key, ()))]) for key in keys)
+    return f"config:\n{indent(block, '  ')}"
 
 
-def _refusal(config: Tree, part: Tree) -> str:
-    """Return why the settings cannot have one more part, and what to do; or an empty string."""
-    for keys, value in leaves(part):
+def _unfit(settings: Tree) -> str:
+    """Return why no stack can have a part, and what to do; or an empty string."""
+    for keys, _ in leaves(settings):
         for key in _UNSUPPORTED.keys() & keys:
             return counterpart(_UNSUPPORTED[key]).advice
-        if at(config, *keys) not in (None, value) and not list_at(value):
-            return f"another key gives {keys[0]} a different value: choose one"
-    if any(secrets_in(part)):
+    if any(secrets_in(settings)):
         return "it seems to have a secret: the stack creates its own tokens and keys; mount others with extraVolumes"
-    larger = merged(config, part, joins_lists=True)
-    problems = problems_with(larger) if larger != config else []
-    return ". ".join(str(problem._replace(value=NOT_SHOWN)).removeprefix(f"{PROJECT}:") for problem in problems)
+    return ""
+
+
+def _verdicts(config: Tree, parts: Sequence[Carried], *, grows: bool = True) -> Iterator[_Verdict]:
+    """Yield a verdict for each part. If the settings grow, a part must also fit the accepted parts ahead of it."""
+    reason = _refusal(config, parts)
+    if not reason or len(parts) == 1:
+        yield from ((part, reason) for part in parts)
+        return
+    first = [*_verdicts(config, parts[: len(parts) // 2], grows=grows)]
+    yield from first
+    larger = _with(config, [part for part, refused in first if grows and not refused])
+    yield from _verdicts(larger, parts[len(parts) // 2 :], grows=grows)
+
+
+def _list_verdicts(config: Tree, parts: Sequence[Carried], key: str) -> Iterator[_Verdict]:
+    """Yield a verdict for each part of a long list: first on its own items, then on the list's size."""
+    alone = [*_verdicts(_shortened(config), parts, grows=False)]
+    yield from ((part, reason) for part, reason in alone if reason)
+    valid = [part for part, reason in alone if not reason]
+    if not _refusal(config, valid):
+        yield from ((part, "") for part in valid)
+        return
+    count = bisect_left(range(1, len(valid)), True, key=lambda size: bool(_refusal(config, valid[:size])))
+    full, reason = _with(config, valid[:count]), _refusal(config, valid[: count + 1])
+    items = {*map(repr, list_at(full, key))}
+    yield from ((part, "" if items.issuperset(map(repr, part.settings[key])) else reason) for part in valid)
+
+
+def _shortened(config: Tree) -> Tree:
+    """Return the settings without the long lists, except for the entries that give gateways their protocols."""
+    names = {"global", *(text_at(leaf) for _, leaf in leaves(config.get("apiGateways"), in_lists=True))}
+    entries = [each for each in list_at(config, "configEntries") if each["Name"] in names]
+    return config | {"serviceLogins": [], "configEntries": entries}
+
+
+def _refusal(config: Tree, parts: Sequence[Carried]) -> str:
+    """Return why the settings cannot have more parts, and what to do; or an empty string."""
+    keys = [*dict.fromkeys(key for part in parts for key in part.settings)]
+    try:
+        larger = _with(config, parts)
+    except _DifferentValuesError:
+        return f"left out, because another key gives {keys[0]} a different value: keep one of the two"
+    if larger.get("environment") == "production" and any(key.startswith(("ingress", "uiService")) for key in keys):
+        return "left out, because the UI stays closed in production: remove it, and use kubectl port-forward"
+    return ". ".join(_explained(problem, keys) for problem in problems_with(larger)) if parts else ""
+
+
+def _explained(problem: Problem, keys: Sequence[str]) -> str:
+    """Return a problem as the reason to leave out the settings with these keys."""
+    # The index is that of an item which is not printed.
+    path = re.sub(r"^\[\d+\]", "[]", problem.path)
+    text = str(problem._replace(value=NOT_SHOWN, path=path)).removeprefix(f"{PROJECT}:")
+    if problem.key in keys:
+        return f"left out, because {text}"
+    return f"{keys[0]} is left out, because with it {text}"
+
+
+def _with(config: Tree, parts: Sequence[Carried]) -> Tree:
+    return _joined([config, *(part.settings for part in parts)])
+
+
+def _joined(values: Sequence[Any]) -> Any:
+    """Return the union of maps or of lists, or else the one value of all. Raises _DifferentValuesError."""
+    if all(isinstance(each, dict) for each in values):
+        keys = dict.fromkeys(key for each in values for key in map_at(each))
+        return {key: _joined([each[key] for each in values if key in each]) for key in keys}
+    if values[1:] and all(isinstance(each, list) for each in values):
+        return [*{repr(item): item for item in chain(*values)}.values()]
+    if any(each != values[0] for each in values):
+        raise _DifferentValuesError
+    return values[0]
 
 
 def problems_with(config: Tree) -> list[Problem]:
