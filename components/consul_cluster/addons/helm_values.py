@@ -35,9 +35,9 @@ _COPIED = {
     "datacenter": "global.datacenter datacenterName",
     "domain": "global.domain domain",
     "clusterDomain": "clusterDomain",
-    "image": "server.image global.image client.image",
+    "image": "server.image global.image client.image image.tag",
     "imagePullSecrets": "global.imagePullSecrets image.pullSecrets",
-    "serverReplicas": "server.replicas server.bootstrapExpect replicaCount",
+    "serverReplicas": "server.replicas server.bootstrapExpect replicaCount replicas",
     "serverResources": "server.resources resources",
     "storageSize": "server.storage persistence.size",
     "storageClass": "server.storageClass global.storageClass persistence.storageClass global.defaultStorageClass",
@@ -54,8 +54,12 @@ _COPIED = {
     "openshift": "global.openshift.enabled",
     "extraMetadata.pods.labels": _of_agents("extraLabels") + " global.extraLabels podLabels commonLabels",
     "extraMetadata.pods.annotations": _of_agents("annotations") + " podAnnotations commonAnnotations",
-    "extraMetadata.serviceAccounts.annotations": _of_agents("serviceAccount.annotations"),
+    "extraMetadata.serviceAccounts.annotations": _of_agents("serviceAccount.annotations")
+    + " serviceAccount.annotations",
     "serviceMetadata.consul.annotations": "server.service.annotations",
+    "uiServiceType": "ui.service.type service.type",
+    "serviceMetadata.consul-ui.annotations": "ui.service.annotations service.annotations",
+    "uiMetricsUrl": "ui.metrics.baseURL",
     "extraEnvironment": _of_agents("extraEnvironmentVars") + " extraEnvVars",
     "sidecars": _of_agents("extraContainers") + " sidecars",
     "raftMultiplier": "raftMultiplier",
@@ -103,10 +107,10 @@ _BY_HAND = {
         "the stack must know your Prometheus: set monitoring and monitoringNamespace",
     ),
     "global.metrics.datadog": ("metricsSinks", "agents send metrics to a host and a port: set metricsSinks"),
-    "ui.metrics": ("uiMetricsUrl", "the cluster has another namespace: set uiMetricsUrl to Prometheus' full URL"),
+    "ui.metrics": ("uiMetricsUrl", "the UI shows metrics only with Prometheus' full URL in uiMetricsUrl"),
     "ui.service service": (
         "uiServiceType",
-        "the UI stays closed in production: use kubectl port-forward; in development, set uiServiceType",
+        "the UI's Service has only a type, labels and annotations: see uiServiceType and serviceMetadata",
     ),
     "ui.ingress ingress": (
         "ingressEnabled",
@@ -117,11 +121,16 @@ _BY_HAND = {
         "serverAddresses",
         "agents outside Kubernetes need fixed addresses: set serverAddresses (docs/how-to/platform.md)",
     ),
-    "server.snapshotAgent": (
+    "server.snapshotAgent client.snapshotAgent": (
         "snapshotSchedule",
         "a CronJob saves snapshots: set snapshotSchedule (docs/how-to/addons/snapshots.md)",
     ),
-    "server.limits existingConfigmap": ("serverConfig", "this is Consul's configuration: write it in serverConfig"),
+    "server.limits server.enableAgentDebug ui.dashboardURLTemplates existingConfigmap": (
+        "serverConfig",
+        "this is Consul's configuration: write it in serverConfig",
+    ),
+    "client.nodeMeta": ("clientConfig", "this is Consul's configuration: write it as node_meta in clientConfig"),
+    "connectInject.centralConfig": ("configEntries", "these are rules: write a proxy-defaults in configEntries"),
     _of_agents("extraVolumes") + " extraVolumes extraVolumeMounts": (
         "extraVolumes",
         "volumes need a path outside /consul, and are not loaded as configuration: set extraVolumes",
@@ -135,18 +144,18 @@ _BY_HAND = {
         "registerServices",
         "annotated Services are synced, and only to Consul: see docs/how-to/addons/services.md",
     ),
-    "apiGateway ingressGateways": (
+    "ingressGateways": (
         "apiGateways",
-        "a gateway needs its routes: convert its Gateway too, or set apiGateways (docs/how-to/addons/gateways.md)",
+        "API gateways replace ingress gateways: write their listeners in apiGateways (docs/how-to/addons/gateways.md)",
     ),
-    "connectInject.apiGateway.managedGatewayClass": (
+    "connectInject.apiGateway.managedGatewayClass apiGateway.managedGatewayClass": (
         "gatewayPods",
         "a gateway's pods are set in gatewayPods, and its Service in apiGateways (docs/how-to/addons/gateways.md)",
     ),
     "terminatingGateways": ("terminatingGateway", "the gateway needs its services: list them in terminatingGateway"),
     "image global.imageRegistry": (
         "image",
-        "Bitnami's image is not supported: set image to hashicorp/consul, in the same or a later version",
+        "Bitnami's image is not supported: set image to your registry's copy of hashicorp/consul",
     ),
     "connectInject.namespaceSelector": (
         "meshNamespaces",
@@ -165,11 +174,30 @@ _BY_HAND = {
 
 # Values whose work the stack does without a setting.
 _NEEDLESS = {
-    "global.acls": ("aclEnabled", "ACLs are on, so callers of Consul's API need a token (docs/how-to/access.md)"),
-    "global.tls": ("caCertificates", "TLS is always on, so callers of Consul's API need the output caCertificate"),
+    "global.acls global.bootstrapACLs": (
+        "aclEnabled",
+        "ACLs are on, so callers of Consul's API need a token (docs/how-to/access.md)",
+    ),
+    "global.tls": (
+        "caCertificates",
+        "TLS is always on, so callers of Consul's API need HTTPS at port 8501, and the output caCertificate",
+    ),
+    "dns.enabled dns.enableRedirection": (
+        "clusterDns",
+        "the stack always serves DNS; pods resolve Consul's names only with clusterDns (docs/how-to/addons/dns.md)",
+    ),
+    "ui.service.enabled ui.service.port service.enabled service.ports service.port service.uiPort": (
+        "uiServiceType",
+        "the UI is always at the Service consul-ui, with HTTPS at port 8501",
+    ),
+    "apiGateway": ("apiGateways", "the stack has a gateway for each Gateway that you convert with these values"),
+    "syncCatalog.toK8S": ("registerServices", "Consul's services do not become Services: pods find them through DNS"),
+    "image.repository": ("image", "the stack runs hashicorp/consul instead of Bitnami's image"),
+    "global.imagePullPolicy image.pullPolicy": ("image", "images are pinned, so a node pulls each of them once"),
+    "resourcesPreset": ("serverResources", "the stack has no presets: serverResources changes its default"),
     "global.gossipEncryption gossipKey": ("gossipKeys", "gossip is always encrypted, with a new key of the stack"),
     "global.name nameOverride fullnameOverride": ("", "the objects have fixed names (docs/reference/outputs.md)"),
-    "global.enabled server.enabled server.connect ui.enabled persistence.enabled client.grpc": (
+    "enabled global.enabled server.enabled server.connect ui.enabled persistence.enabled client.grpc": (
         "",
         "the stack always runs servers, with volumes, the mesh's CA and the UI",
     ),
@@ -177,11 +205,15 @@ _NEEDLESS = {
     "connectInject.enabled connectInject.default connectInject.transparentProxy.defaultEnabled "
     "connectInject.k8sAllowNamespaces connectInject.k8sDenyNamespaces syncCatalog.enabled syncCatalog.default "
     "syncCatalog.toConsul syncCatalog.addK8SNamespaceSuffix syncCatalog.k8sAllowNamespaces "
-    "syncCatalog.k8sDenyNamespaces connectInject.apiGateway.managedGatewayClass.serviceType": (
+    "syncCatalog.k8sDenyNamespaces connectInject.apiGateway.managedGatewayClass.serviceType "
+    "apiGateway.managedGatewayClass.serviceType": (
         "",
         "applied only to the manifests that you convert together with these values",
     ),
-    "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy": (
+    "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy "
+    "global.consulSidecarContainer global.lifecycleSidecarContainer global.consulAPITimeout global.crds global.argocd "
+    "global.installK8sNetworkingCRDs global.openshift.crds connectInject.apiGateway.managedGatewayClass.resourceJob "
+    "syncCatalog.resources syncCatalog.logLevel syncCatalog.image": (
         "",
         "the stack has no webhook or controller, and has its own sidecars (docs/how-to/addons/mesh.md)",
     ),
@@ -191,8 +223,27 @@ _NEEDLESS = {
     ),
     _of_agents("securityContext containerSecurityContext") + " server.disruptionBudget server.updatePartition pdb "
     "podSecurityContext containerSecurityContext livenessProbe readinessProbe updateStrategy podManagementPolicy "
-    "networkPolicy volumePermissions": ("", "the stack secures, probes and restarts its pods itself"),
+    "networkPolicy volumePermissions securityContext startupProbe global.compatibility global.security "
+    "global.podSecurityContext global.enablePodSecurityPolicies client.livenessProbe client.readinessProbe "
+    "client.aclInit serviceAccount.create serviceAccount.automountServiceAccountToken automountServiceAccountToken": (
+        "",
+        "the stack secures, probes and restarts its pods itself",
+    ),
 }
+
+CONFIG_SETTINGS = {
+    "log_level": "logLevel",
+    "log_json": "logJson",
+    "datacenter": "datacenter",
+    "domain": "domain",
+    "recursors": "recursors",
+    "performance.raft_multiplier": "raftMultiplier",
+    "telemetry.dogstatsd_addr": "metricsSinks.dogstatsd",
+    "telemetry.statsd_address": "metricsSinks.statsd",
+    "telemetry.statsite_address": "metricsSinks.statsite",
+    "ui_config.metrics_proxy.base_url": "uiMetricsUrl",
+}
+"""The keys of Consul's configuration, as in `server.extraConfig`, that have a setting of their own."""
 
 HELM_VALUES = {
     **{path: Counterpart(setting) for setting, paths in _COPIED.items() for path in paths.split()},

@@ -1,173 +1,140 @@
 """Settings from a chart's values, by the table in addons/helm_values.py."""
 
-import json
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import suppress
+import re
+from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any
 
-import yaml
-
-from consul_cluster.addons.helm_values import CHART_SECTIONS, HELM_VALUES, counterpart
+from consul_cluster.addons.helm_values import HELM_VALUES, counterpart
+from consul_cluster.operations.convert.chart_defaults import UNSET, is_default, is_switched_off, is_whole_chart
+from consul_cluster.operations.convert.copied_values import copied, in_form_of, ui_service  # noqa: F401
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
-from consul_cluster.operations.convert.trees import (
-    Keys,
-    Tree,
-    at,
-    flag_at,
-    leaves,
-    list_at,
-    map_at,
-    merged,
-    nested,
-    text_at,
-)
-from consul_cluster.operations.convert.yaml_text import comments, key_lines, load
+from consul_cluster.operations.convert.stack_config import Fallback
+from consul_cluster.operations.convert.trees import Keys, Tree, at, flag_at, leaves, map_at, merged, nested, text_at
+from consul_cluster.operations.convert.value_files import ValueFile, overridden, value_files
+from consul_cluster.operations.convert.yaml_text import comments, key_lines
 
-_UNSET: tuple[object, ...] = (None, "", "-", [], {})
-
-# Here, `enabled: false` does not switch off the other keys, or the stack does the opposite.
-_NO_SWITCH = ("", "global", "global.tls", "ui", "persistence")
+# The stack does the opposite if these are off.
 _ALWAYS_ON = ("global.tls", "global.acls", "server", "client", "ui", "persistence")
 
-# Settings whose keys are carried over one by one, so that a refused key does not take the others with it.
-_STRING_MAPS = ("extraEnvironment", "extraMetadata", "serviceMetadata", "ingressAnnotations", "nodeSelector")
-_CONFIGS = ("serverConfig", "clientConfig")
+# Values that the manifests depend on, by their names in older versions of the chart.
+_RENAMED = {
+    "global.bootstrapACLs": "global.acls.manageSystemACLs",
+    "apiGateway.managedGatewayClass.serviceType": "connectInject.apiGateway.managedGatewayClass.serviceType",
+}
 
-# Settings for which the chart has a list of maps, and the key that counts in the first one.
-_FIRST_ITEM = {"ingressHost": "host", "ingressTlsSecret": "secretName"}
+# Switches that need a decision only without this other value of their group.
+_NEEDS = {"ui.metrics.enabled": "baseURL", "ui.ingress.enabled": "hosts", "ingress.enabled": "hostname"}
+
+_RANKS = {path: rank for rank, path in enumerate(HELM_VALUES)}
+_GROUPS = {path[: dot.start()] for path in HELM_VALUES for dot in re.finditer(r"\.", path)}
 
 
 def chart_values(documents: Sequence[Document]) -> Tree:
     """Return the values for Consul's chart. A later document overrides an earlier one."""
-    return reduce(merged, map(_own_values, documents), Tree())
-
-
-def _root(data: Tree) -> Keys:
-    """Return the key below which a parent chart has the values for Consul's; none if they are at the top."""
-    known = CHART_SECTIONS | {path.partition(".")[0] for path in HELM_VALUES}
-    for key in sorted(data.keys() - known, key=lambda key: (key != "consul", key)):
-        sections = map_at(data, key).keys()
-        if ("consul" in key.lower() and sections & known) or sections & {"connectInject", "syncCatalog"}:
-            return (key,)
-    return ()
-
-
-def _own_values(document: Document) -> Tree:
-    # Helm passes `global` on to every chart.
-    shared = {"global": document.data["global"]} if map_at(document.data, "global") else {}
-    return merged(map_at(document.data, *_root(document.data)), shared)
+    values = reduce(merged, (each.values for each in value_files(documents) if isinstance(each, ValueFile)), Tree())
+    for old, new in _RENAMED.items():
+        if (value := at(values, *old.split("."))) and flag_at(values, old.partition(".")[0], "enabled", default=True):
+            values = merged(values, nested(new.split("."), value))
+    return values
 
 
 def convert_values(documents: Sequence[Document]) -> Iterator[Outcome]:
     """Yield a part of the settings, or a note, for each value."""
-    values, ranks = chart_values(documents), {path: rank for rank, path in enumerate(HELM_VALUES)}
-    for document in documents:
-        if root := _root(document.data):
-            for key in sorted(document.data.keys() - {*root, "global"}):
-                yield Note(document.file, key, "it belongs to the parent chart: keep it there", needs_action=False)
-    origins = [(each.file, _own_values(each), _comments(each)) for each in reversed(documents)]
-    for keys, value in sorted(_units(values, ()), key=lambda unit: ranks.get(".".join(unit[0]), len(ranks))):
+    found = [*value_files(documents)]
+    yield from (each for each in found if isinstance(each, Note))
+    files = [each for each in found if isinstance(each, ValueFile)]
+    yield from overridden(files)
+    values = reduce(merged, (each.values for each in files), Tree())
+    origins = [(each, _comments(each)) for each in reversed(files)]
+    for keys, value in sorted(_units(values, ()), key=lambda unit: _RANKS.get(".".join(unit[0]), len(_RANKS))):
         path = ".".join(keys)
-        file, _, remarks = next(each for each in origins if keys[-1] in map_at(each[1], *keys[:-1]))
-        setting, advice, needs_action = counterpart(path)
-        if (_is_off(path, value) and path not in _ALWAYS_ON and not _stays_on(keys)) or (
-            setting.startswith("ingress") and not flag_at(values, *keys[:-1], "enabled")
-        ):
-            yield Note(file, path, "empty or switched off, so the stack's defaults apply", needs_action=False)
-        elif path in ("server", "client") and map_at(value):
-            yield Note(file, path, counterpart(f"{path}.enabled").advice, needs_action=path == "server")
-        elif advice:
-            yield Note(file, path, advice, needs_action and not path.endswith("ingress.enabled"))
-        else:
-            yield from _copied(Carried(file, path, {}, remarks.get(path, ())), setting, value)
+        file, remarks = next(each for each in origins if keys[-1] in map_at(each[0].values, *keys[:-1]))
+        part = Fallback if _gives_way(keys, value, file) else Carried
+        yield from _outcomes(part(file.document.file, path, {}, remarks.get(path, ())), keys, values)
+    # Both are off by default, so callers must change even if no value names them.
+    for path in ("global.tls", "global.acls") if files else ():
+        yield Note("", "", counterpart(path).advice, needs_action=False)
 
 
 def _units(values: Tree, parents: Keys) -> Iterator[tuple[Keys, Any]]:
     """Yield the largest groups of values that have one outcome."""
-    for key, value in values.items():
-        path = ".".join(keys := (*parents, key))
-        divided = any(each.startswith(f"{path}.") for each in HELM_VALUES)
-        if map_at(value) and divided and (path in _NO_SWITCH or not _is_off(path, value)):
-            yield from _units(value, keys)
+    for key, value in map_at(values, *parents).items():
+        keys = (*parents, key)
+        if map_at(value) and ".".join(keys) in _GROUPS and not is_switched_off(values, keys):
+            yield from _units(values, keys)
         else:
             yield keys, value
 
 
-def _is_off(path: str, value: Any) -> bool:
-    if path not in _NO_SWITCH and not flag_at(value, "enabled", default=True):
+def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
+    file, path, value, group = origin.source, origin.key, at(values, *keys), map_at(values, *keys[:-1])
+    setting, advice, needs_action = counterpart(path)
+    if _has_unknown_switch(keys, value):
+        yield Note(file, path, "a template switches it on or off: write true or false, and convert again")
+    elif path in ("server", "client") and map_at(value):
+        yield Note(file, path, counterpart(f"{path}.enabled").advice, needs_action=path == "server")
+    elif _is_idle(values, keys) and path not in _ALWAYS_ON and not _stays_on(keys):
+        yield Note(file, path, "empty, switched off or the chart's default, so the stack's defaults apply", False)
+    elif ".".join(keys[:-1]) in ("ui.service", "service") and re.fullmatch("type|annotations|nodePorts?", keys[-1]):
+        yield from ui_service(origin, group)
+    elif path == "syncCatalog.toConsul" and not flag_at(value) and flag_at(group, "toK8S", default=True):
+        yield Note(file, path, counterpart("syncCatalog").advice)
+    elif path in _NEEDS:
+        yield Note(file, path, advice, needs_action=_is_idle(values, (*keys[:-1], _NEEDS[path])))
+    elif advice:
+        yield Note(file, path, advice, needs_action)
+    else:
+        yield from copied(origin, setting, value)
+
+
+def _has_unknown_switch(keys: Keys, value: Any) -> bool:
+    switches = (leaf for path, leaf in leaves(value, keys) if re.search("[eE]nabled$|^default$|ACLs$", path[-1]))
+    return any(re.match(r"[${]\{", text_at(each)) for each in switches)
+
+
+def _is_idle(values: Tree, keys: Keys) -> bool:
+    """Return whether a value asks for nothing: it is empty, switched off or a default that no setting takes."""
+    path, value = ".".join(keys), at(values, *keys)
+    if is_switched_off(values, keys):
         return True
     if path in HELM_VALUES and not HELM_VALUES[path].advice:
-        return all(leaf in _UNSET for _, leaf in leaves(value)) or text_at(value) == "{}"
+        needless = path.startswith(("ui.", "service.")) and is_default(keys, value)
+        return needless or all(leaf in UNSET for _, leaf in leaves(value)) or text_at(value) == "{}"
     if map_at(value):
-        return all(_is_off(f"{path}.{key}", each) for key, each in value.items())
+        return all(_is_idle(values, (*keys, key)) for key in value) or is_default(keys, value)
     # That a default of the chart is switched off matters for the manifests.
-    return value in _UNSET or (value is False and (path not in HELM_VALUES or HELM_VALUES[path].needs_action))
+    is_false = value is False and (path not in HELM_VALUES or HELM_VALUES[path].needs_action)
+    return is_false or value in UNSET or is_default(keys, value)
 
 
 def _stays_on(keys: Keys) -> bool:
     return ".".join(keys[:-1]) in _ALWAYS_ON and keys[-1] in ("enabled", "manageSystemACLs")
 
 
-def _comments(document: Document) -> dict[str, list[str]]:
+def _gives_way(keys: Keys, value: Any, file: ValueFile) -> bool:
+    """Return whether nobody needs to act if the stack cannot take a value."""
+    path = ".".join(keys)
+    shipped = path in ("global.image", "image.tag") or (path, value) == ("server.replicas", 1)
+    is_official = path != "global.image" or bool(re.match(r"(hashicorp/)?consul:|.*hashicorppreview/", text_at(value)))
+    return (
+        path == "server.bootstrapExpect"
+        or is_default(keys, value)
+        or (shipped and is_official and is_whole_chart(file.values))
+    )
+
+
+def _comments(file: ValueFile) -> dict[str, list[str]]:
     """Return the comments directly above each value, beside it and inside of it, by its path in the table."""
-    found, lines = comments(document.text), document.text.split("\n")
+    text = file.document.text
+    found, lines = comments(text), text.split("\n")
     by_path: dict[str, list[str]] = {}
-    root = "".join(f"{key}." for key in _root(document.data))
-    for path, line in key_lines(document.text):
-        path, first = path.removeprefix(root), line
+    for path, line in key_lines(text) if found else ():
+        path, first = path.removeprefix(file.prefix), line
         while path and path not in HELM_VALUES:
             path = path.rpartition(".")[0]
         while first - 1 in found and lines[first - 1].lstrip().startswith("#"):
             first -= 1
         by_path.setdefault(path, []).extend(found[each] for each in range(first, line + 1) if each in found)
     return by_path
-
-
-def _copied(origin: Carried, setting: str, value: Any) -> Iterator[Outcome]:
-    """Yield the parts of the settings for a value, in the setting's form."""
-    file, path, target = origin.source, origin.key, setting.split(".")
-    if "{{" in json.dumps(value):
-        yield Note(file, path, f"it has a template of Helm: write its result in {target[0]}")
-        return
-    if target[0] in (*_STRING_MAPS, *_CONFIGS, "tolerations") or setting.endswith("Resources"):
-        value = _parsed(value, json.loads if setting in _CONFIGS else load)
-    if setting in _FIRST_ITEM and list_at(value):
-        for keys, _ in leaves(value, in_lists=True):
-            if keys != ("0", _FIRST_ITEM[setting]):
-                yield Note(file, ".".join((path, *keys)), "the Ingress has all paths of the first host", keys[0] != "0")
-        value = at(value[0], _FIRST_ITEM[setting]) or value[0]
-    value = in_form_of(setting, value)
-    if target[0] in (*_STRING_MAPS, *_CONFIGS):
-        for keys, leaf in leaves(value):
-            part = nested([*target, *keys], leaf if setting in _CONFIGS else text_at(leaf) or leaf)
-            yield origin._replace(key=".".join((path, *keys)), settings=part)
-    else:
-        switch = {"ingressEnabled": True} if setting == "ingressHost" else {}
-        yield origin._replace(settings=nested(target, value) | switch)
-    if path.startswith(("server.", "client.")) and not setting.startswith(("serv", "client", "storage")):
-        yield Note(file, path, "its setting applies to both servers and clients", needs_action=False)
-
-
-def _parsed(value: Any, parse: Callable[[str], Any]) -> Any:
-    """Return the map or the list in a string of JSON or YAML, or else the value."""
-    if isinstance(value, str):
-        with suppress(yaml.YAMLError, ValueError, RecursionError):
-            return parse(value)
-    return value
-
-
-def in_form_of(setting: str, value: Any) -> Any:
-    """Return a value as a setting has it. A value of an unexpected form stays, so that validation names it."""
-    if setting == "logLevel":
-        return text_at(value).lower() or value
-    if setting == "imagePullSecrets":
-        return [at(each, "name") or each for each in list_at(value)] or value
-    if setting == "extraEnvironment":
-        return {text_at(each, "name"): at(each, "value") for each in list_at(value)} or value
-    if setting.endswith("Resources"):
-        given = [(keys, leaf) for keys, leaf in leaves(value) if leaf not in _UNSET]
-        parts = (nested([key.replace("-storage", "Storage") for key in keys], leaf) for keys, leaf in given)
-        return reduce(merged, parts, Tree())
-    return value

@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any
 
 import yaml
@@ -25,15 +26,18 @@ _UNREAD = {
     "postRenderers": "patches of the chart's objects are not read: look for settings that do the same, and remove them",
 }
 
+# MaxNestedNameLevel in Helm's pkg/strvals.
+_MOST_LEVELS = 30
 
-@dataclass(frozen=True)
+
+@dataclass(frozen=True, eq=False)
 class ReleaseValues(Document):
     """The values in a release. `text` has them below `prefix`, and they override those in `value_files`."""
 
     prefix: str = ""
     value_files: Sequence[str] = ()
 
-    @property
+    @cached_property
     def kind(self) -> str:
         """Return no kind, whatever keys the values have."""
         return ""
@@ -45,6 +49,9 @@ def unwrapped(document: Document) -> Iterator[Document | Note]:
     of_consul = {path: source for path, source in sources.items() if _installs_consul(document, source)}
     if not of_consul:
         yield document
+        text = "if this folder has Consul's chart, pass its values, and do not apply this object"
+        folders = [path for path, source in sources.items() if _CHART.fullmatch(text_at(source, "path"))]
+        yield from (Note(document.source, f"{path}.path", text, needs_action=False) for path in folders)
         return
     text = "left out, because it installs the chart: delete it after the move (docs/how-to/migration.md)"
     yield Note(document.source, "", text, needs_action=False)
@@ -52,7 +59,7 @@ def unwrapped(document: Document) -> Iterator[Document | Note]:
         if path in of_consul and document.group == "argoproj.io":
             yield from _values(document, f"{path}.helm", map_at(source, "helm"), _own_files(source))
         elif path in of_consul:
-            yield from _values(document, path, source, [])
+            yield from _values(document, path, source, _own_files(source))
         elif source.keys() & {"chart", "path"}:
             yield Note(document.source, path, "this source is left out with the chart: move it to its own Application")
 
@@ -82,9 +89,12 @@ def _installs_consul(document: Document, source: Tree) -> bool:
 
 
 def _own_files(source: Tree) -> list[str]:
-    """Return the values.yaml of a chart in a repository of the user's own, which Helm always reads."""
-    published = "chart" in source or re.search("[/:](hashicorp|bitnami)", text_at(source, "repoURL"))
-    return [] if published else [f"{text_at(source, 'path')}/values.yaml"]
+    """Return the values.yaml of a chart in a folder of the user's own repository, which Helm always reads."""
+    of_flux = text_at(source, "chart", "spec", "chart")
+    folder = of_flux if "/" in of_flux else text_at(source, "path")
+    repository = text_at(source, "repoURL") or text_at(source, "chart", "spec", "sourceRef", "name")
+    published = text_at(source, "chart") or re.search("hashicorp|bitnami|consul-k8s", repository)
+    return [f"{folder}/values.yaml"] if folder and not published else []
 
 
 def _values(document: Document, path: str, release: Tree, own_files: Sequence[str]) -> Iterator[Document | Note]:
@@ -101,7 +111,10 @@ def _values(document: Document, path: str, release: Tree, own_files: Sequence[st
         yield Note(document.source, f"{path}.{key}", "this is no map in YAML: render or correct it, and convert again")
     values = map_at(values)
     for name, value in _parameters(release):
-        values = with_value(values, parameter_keys(name), value)
+        if 0 < len(keys := parameter_keys(name)) <= _MOST_LEVELS and isinstance(keys[0], str):
+            values = with_value(values, keys, value)
+        else:
+            yield Note(document.source, path, "Helm refuses the name of a parameter: correct it")
     named = [*list_at(release, "valueFiles"), *list_at(release, "chart", "spec", "valuesFiles")]
     files = [*own_files, *(file for file in map(text_at, named) if file.removeprefix("./") != "values.yaml")]
     yield ReleaseValues(document.source, text, values, document.default_namespace, prefix, files)

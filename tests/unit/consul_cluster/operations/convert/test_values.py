@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from consul_cluster.addons.helm_values import HELM_VALUES
+from consul_cluster.addons.helm_values import CONFIG_SETTINGS, HELM_VALUES
 from consul_cluster.all_settings import Settings
-from consul_cluster.operations.convert.chart_values import convert_values
+from consul_cluster.operations.convert.chart_values import chart_values, convert_values
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.stack_config import problems_with
 from consul_cluster.operations.convert.trees import leaves, merged, nested
@@ -40,6 +40,20 @@ INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"
         ("ingress: {hostname: ui.example.com}", {}),
         ("replicaCount: 5\npersistence: {size: 8Gi}", {"serverReplicas": 5, "storageSize": "8Gi"}),
         ("extraEnvVars: [{name: GOGC, value: 50}]", {"extraEnvironment": {"GOGC": "50"}}),
+        ("image: {repository: bitnami/consul, tag: 1.20.2-debian-12-r3}", {"image": "hashicorp/consul:1.20.2"}),
+        ("server: {replicas: 5, bootstrapExpect: 3}", {"serverReplicas": 5}),
+        ('global: {logLevel: info}\nserver: {extraConfig: \'{"log_level": "ERR"}\'}', {"logLevel": "error"}),
+        ("localConfig: {performance: {raft_multiplier: 3}, ui: true, server: true}", {"raftMultiplier": 3}),
+        ("ui: {metrics: {enabled: true, baseURL: 'http://a.b:9090'}}", {"uiMetricsUrl": "http://a.b:9090"}),
+        ("ui: {service: {type: NodePort, nodePort: {http: 30085}}}", {"uiServiceType": "NodePort"}),
+        ("service: {type: LoadBalancer}", {"uiServiceType": "LoadBalancer"}),
+        (
+            "ui: {service: {type: LoadBalancer, annotations: 'a.io/internal: true'}}",
+            {
+                "uiServiceType": "LoadBalancer",
+                "serviceMetadata": {"consul-ui": {"annotations": {"a.io/internal": "true"}}},
+            },
+        ),
     ],
 )
 def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
@@ -68,6 +82,72 @@ def test_other_values_are_named(values: str, reason: str) -> None:
     assert reason in result.to_do
 
 
+@pytest.mark.parametrize(
+    "values",
+    [
+        "ui: {enabled: false, service: {type: LoadBalancer}}",
+        "global: {enabled: false}\nui: {service: {type: LoadBalancer}}",
+        "ui: {metrics: {enabled: '-', baseURL: 'http://a.b:9090'}, service: {enabled: true, port: {https: 443}}}",
+        "global: {tls: {enabled: false, caCert: {secretName: ca}}, enterpriseLicense: {secretKey: key}}",
+        "server: {exposeService: {type: NodePort}, ports: {serflan: {port: 8301}}}",
+        "connectInject: {sidecarProxy: {concurrency: 2}, metrics: {defaultPrometheusScrapePort: 9000}}",
+        "connectInject: {namespaceSelector: {matchExpressions: "
+        "[{key: kubernetes.io/metadata.name, operator: NotIn, values: [kube-system]}]}}",
+        "dns: {enabled: true, type: ClusterIP}\napiGateway: {enabled: true}\nsyncCatalog: {enabled: true, toK8S: true}",
+        "containerPorts: {http: 8500}\npersistence: {accessModes: [ReadWriteOnce]}",
+    ],
+)
+def test_what_is_off_or_a_default_needs_no_action(values: str) -> None:
+    result = Converted(values)
+    assert (result.config, result.to_do) == ({"environment": "development", "storageClass": "standard"}, "")
+
+
+@pytest.mark.parametrize(
+    "values",
+    [
+        "server: {limits: {requestLimits: {mode: enforcing, readRate: -1}}}",
+        "server: {exposeService: {enabled: true}}",
+        "server: {extraConfig: {telemetry: {statsd_address: 'HOST_IP:8125'}}}",
+        "global: {enterpriseLicense: {secretName: licence}}",
+        "connectInject: {namespaceSelector: 'matchLabels: {mesh: on}'}",
+        "syncCatalog: {enabled: true, toConsul: false}",
+        "ui: {metrics: {enabled: true}}",
+        "ui: {metrics: {enabled: true, baseURL: 'http://graphs:9090'}}",
+        "ui: {ingress: {enabled: true}}",
+        "ui: {service: {type: LoadBalancer, additionalSpec: 'loadBalancerSourceRanges: [10.0.0.0/8]'}}",
+        "ui: {service: {type: LoadBalancer, annotations: 'internal: {{ .Values.private }}'}}",
+        "service: {type: LoadBalancer, annotations: {'no name': internal}}",
+    ],
+)
+def test_what_is_on_and_not_carried_needs_action(values: str) -> None:
+    result = Converted(values)
+    assert result.config == {"environment": "development", "storageClass": "standard"}
+    assert result.to_do
+
+
+def test_a_copy_of_the_charts_file_needs_no_action_for_its_image_and_replicas() -> None:
+    sections = {key: {"enabled": "-"} for key in ("client", "dns", "ui", "syncCatalog", "connectInject")}
+    values = {"global": {"image": "consul:1.9.0", "imageK8S": "k8s:1"}, "server": {"replicas": 1}}
+    assert not Converted(values | sections, production=True).to_do
+    assert "global.image" in Converted(values).to_do
+
+
+def test_callers_always_learn_of_tls_and_acls() -> None:
+    printed = Converted("server: {storage: 2Gi}").printed
+    assert (printed.count("TLS is always on"), printed.count("ACLs are on")) == (1, 1)
+
+
+def test_the_option_overrides_the_storage_class() -> None:
+    result = Converted("server: {storageClass: old}", storage_class="new")
+    assert (result.config["storageClass"], result.to_do) == ("new", "")
+
+
+def test_older_names_count_for_the_manifests() -> None:
+    values = {"apiGateway": {"enabled": True, "managedGatewayClass": {"serviceType": "ClusterIP"}}}
+    found = chart_values([Document("values", dump(values), values, "")])
+    assert found["connectInject"]["apiGateway"]["managedGatewayClass"] == {"serviceType": "ClusterIP"}
+
+
 def test_a_refused_key_leaves_its_neighbors() -> None:
     result = Converted({"server": {"extraConfig": '{"bind_addr": "::", "dns_config": {"node_ttl": "5s"}}'}})
     assert result.config["serverConfig"] == {"dns_config": {"node_ttl": "5s"}}
@@ -82,6 +162,7 @@ def test_the_servers_value_wins() -> None:
 
 def test_the_table_names_only_settings() -> None:
     named = {each.setting.partition(".")[0] for each in HELM_VALUES.values()}
+    named |= {each.partition(".")[0] for each in CONFIG_SETTINGS.values()}
     assert named <= {"", *(entry.key for entry in Settings.entries())}
 
 
