@@ -1,1 +1,4 @@
-"""The command `consul-cluster convert`: docs/how-to/convert.md. conversion.py has the steps; only cli.py is impure."""
+"""The command `consul-cluster convert`: docs/how-to/convert.md.
+
+conversion.py has the steps. Only cli.py and files.py are impure.
+"""

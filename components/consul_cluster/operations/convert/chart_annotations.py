@@ -1,7 +1,9 @@
 """This program's annotations for those of the chart. Each function yields annotations and notes."""
 
+import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
+from functools import cache
 
 from consul_cluster.addons.catalog.annotation_rules import (
     ENVOY_RESOURCES,
@@ -14,12 +16,13 @@ from consul_cluster.addons.catalog.annotation_rules import (
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
 from consul_cluster.addons.syncs.program.services.annotations import is_name, meta_pair
 from consul_cluster.all_settings import Settings
-from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, items_of, pod_of, port_number, target_ports
-from consul_cluster.operations.convert.chart_values import in_form_of
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, items_of, port_number, target_ports
+from consul_cluster.operations.convert.copied_values import in_form_of
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.inventory import pod_of
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.stack_config import problems_with
-from consul_cluster.operations.convert.trees import Tree, leaves, map_at, merged, text_at
+from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, map_at, merged, text_at
 from consul_cluster.settings.kubernetes_syntax import LABEL
 from consul_cluster.settings.quantities import quantity
 
@@ -41,52 +44,57 @@ _ADVICE = (
         True,
     ),
     ("metrics|prometheus", f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application", True),
-    ("protocol", "the protocol is a rule: write it in a ServiceDefaults, and convert again", True),
+    ("protocol", "the protocol is a rule: move it to a ServiceDefaults, and convert again", True),
     (
         "consul-dns",
         "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
-        True,
+        False,
     ),
     ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
-    (f"^({OF_PODS}|{OF_SERVICES})$", "it has no effect on this object, and is removed", False),
     ("", "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md", True),
 )
 
 _ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT), str(OUTBOUND_PORT))
 
 
-def removal_note(document: Document, key: str) -> Note:
-    """Return the note for one of the chart's annotations that is not converted."""
-    _, text, needs_action = next(row for row in _ADVICE if re.search(row[0], key.removeprefix(CHART)))
+def removal_note(document: Document, key: str, value: str, *, is_read: bool) -> Note:
+    """Return the note for an annotation that is not converted. `is_read` says that the chart acts on its object."""
+    name = key.removeprefix(CHART)
+    if not is_read or value in ("", "false", "tcp") or re.fullmatch(f"{OF_PODS}|{OF_SERVICES}", name):
+        return Note(document.source, key, "it is off or has no effect here, and is removed", needs_action=False)
+    _, text, needs_action = next(row for row in _ADVICE if re.search(row[0], name))
     return Note(document.source, key, text, needs_action)
 
 
 def service_annotations(service: Document) -> Iterator[Annotation | Note]:
     """Yield the annotations of a Service that the chart syncs."""
     old = map_at(service.data, "metadata", "annotations")
-    name, port = text_at(old, f"{CHART}service-name"), text_at(old, f"{CHART}service-port")
+    written, port = text_at(old, f"{CHART}service-name"), text_at(old, f"{CHART}service-port")
+    name = written.lower()
     if name and not is_name(name):
-        text = "it is no DNS label, or would be read as a boolean: call the Service by its own name"
+        text = "it is no DNS label, or would be read as a boolean: write another name, and change it in all callers"
         yield Note(service.source, f"{CHART}service-name", text)
+    elif name != written:
+        yield Note(service.source, f"{CHART}service-name", "it is in lower case, which is the same for DNS", False)
     yield "service", name if is_name(name) else "true"
     ports = leaves(map_at(service.data, "spec").get("ports"), in_lists=True)
     if port in (text_at(value) for keys, value in ports if keys[1:] in (("name",), ("port",))):
         yield "port", port
     elif port:
-        yield Note(service.source, f"{CHART}service-port", f"the Service has no such port: write one in {PORT}")
+        yield Note(service.source, f"{CHART}service-port", "the Service has no such port: write one of its ports")
     if text_at(service.data, "spec", "type") == "LoadBalancer":
         yield "address", "load-balancer"
     yield from _tags_and_meta(service.source, old)
 
 
-def pod_annotations(pod: MeshPod, pods: Sequence[MeshPod], values: Tree) -> Iterator[Annotation | Note]:
+def pod_annotations(pod: MeshPod, mesh: Mesh, values: Tree) -> Iterator[Annotation | Note]:
     """Yield the annotations of a pod in the mesh."""
-    old = map_at(pod_of(pod.document.data), "metadata", "annotations")
+    old = pod.annotations
     yield from _ports(pod)
-    yield from _open_ports(pod, old)
+    yield from _open_ports(pod, old, mesh)
     yield from _tags_and_meta(pod.document.source, old)
     yield from _envoy_resources(pod.document.source, old, values)
-    yield from _upstreams(pod, old, pods)
+    yield from _upstreams(pod, old, mesh)
 
 
 def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
@@ -104,18 +112,22 @@ def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
         yield Note(source, f"{CHART}connect-service", text)
 
 
-def _open_ports(pod: MeshPod, old: Tree) -> Iterator[Annotation | Note]:
-    template, opened = pod_of(pod.document.data), list[str]()
+def _open_ports(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Note]:
+    template = pod_of(pod.document.data)
+    opened = [port_number(template, item) or item for item in re.findall(r"[^\s,]+", text_at(old, OPEN_PORTS))]
     closed = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
     # Metrics at the service's own port must not open a way around its intentions.
     for name, kept_closed in (("transparent-proxy-exclude-inbound-ports", ()), ("service-metrics-port", pod.ports)):
         for port in (port_number(template, item) for item in items_of(old, name)):
-            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) == len(OPEN_PORT_NAMES):
+            if port in opened:
+                continue
+            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) >= len(OPEN_PORT_NAMES) or OPEN_PORTS in old:
                 yield Note(pod.document.source, CHART + name, closed)
-            elif port not in opened:
+            else:
                 opened.append(port)
     yield "open-ports", ", ".join(opened)
-    if text_at(old, "prometheus.io/port") not in ("", str(STATUS_PORT), *opened):
+    scraped = flag_at(old, "prometheus.io/scrape", default=True)
+    if scraped and text_at(old, "prometheus.io/port") not in ("", str(STATUS_PORT), *opened):
         text = f"the port is closed: write {STATUS_PORT} for Envoy's metrics, or list the application's in {OPEN_PORTS}"
         yield Note(pod.document.source, "prometheus.io/port", text)
     if not pod.transparent:
@@ -124,13 +136,13 @@ def _open_ports(pod: MeshPod, old: Tree) -> Iterator[Annotation | Note]:
         targets = {port_number(template, port) for port in target_ports(service)} - {*opened}
         if targets and text_at(service.data, "spec", "type") in ("LoadBalancer", "NodePort"):
             yield Note(service.source, "spec.type", closed)
-        if targets - {*pod.ports}:
+        if pod.ports and targets - {*pod.ports}:
             yield Note(
                 service.source, "spec.ports", "a port is not in the mesh: add or open it (docs/how-to/addons/ports.md)"
             )
-        if text_at(service.data, "spec", "clusterIP") == "None":
+        if targets and pod.ports and text_at(service.data, "spec", "clusterIP") == "None":
             text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
-            yield Note(service.source, "spec.clusterIP", text)
+            yield Note(service.source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 
 def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:
@@ -162,12 +174,12 @@ def _envoy_resources(source: str, old: Tree, values: Tree) -> Iterator[Annotatio
             given = merged(given, {f"{found[2]}s": {found[1]: text_at(old, key)}})
     if not given:
         return
-    if problems_with({"envoyResources": given}):
+    if _are_refused(json.dumps(given)):
         yield Note(source, f"{CHART}sidecar-proxy-*", f"the quantities are refused: write {ENVOY_RESOURCES}")
         return
     # The chart has no limits by default. Here, a request must not exceed the setting's limit, and the reverse.
     stack = in_form_of("envoyResources", map_at(values, "connectInject", "sidecarProxy", "resources"))
-    if not stack or problems_with({"envoyResources": stack}):
+    if not stack or _are_refused(json.dumps(stack)):
         stack = Settings.model_fields["envoy_resources"].default.model_dump()
     whole = merged(stack, given)
     for resource in ("cpu", "memory"):
@@ -181,7 +193,13 @@ def _envoy_resources(source: str, old: Tree, values: Tree) -> Iterator[Annotatio
     yield "envoy-resources", ", ".join(f"{'.'.join(keys)}={value}" for keys, value in leaves(given))
 
 
-def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Annotation | Note]:
+@cache
+def _are_refused(resources: str) -> bool:
+    """Return whether the preview refuses Envoy's resources, given as JSON. The check is slow, and pods repeat them."""
+    return bool(problems_with({"envoyResources": json.loads(resources)}))
+
+
+def _upstreams(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Note]:
     source, key = pod.document.source, f"{CHART}connect-service-upstreams"
     wanted: list[tuple[str, str]] = []
     for index, item in enumerate(items_of(old, "connect-service-upstreams")):
@@ -193,13 +211,14 @@ def _upstreams(pod: MeshPod, old: Tree, pods: Sequence[MeshPod]) -> Iterator[Ann
                 "(docs/how-to/addons/peering.md)"
             )
             yield Note(source, f"{key}[{index}]", text)
-    for other in pods:
+    called = [other for name, _ in wanted for other in mesh.by_name.get(name, ())]
+    for other in called:
         if any(name in other.names[1:] for name, _ in wanted):
             if {each for each in wanted if each[0] in other.names} - {*zip(other.names, other.ports, strict=False)}:
                 yield Note(source, key, f"{other.names[0]} has several ports: call each at 127.0.0.1 by its own number")
             wanted = [each for each in wanted if each[0] not in other.names]
             wanted += [(other.names[0], port) for port in other.ports if port]
-    several = {other.names[0] for other in pods if other.ports[1:]}
+    several = {other.names[0] for other in called if other.ports[1:]}
     by_port: dict[str, str] = {}
     for name, port in wanted:
         # With two ports, the annotation would name two ports of the service.

@@ -1,11 +1,12 @@
 """Which pods the chart puts into its mesh, and under which names and ports."""
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, PORT
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
 
 CHART_GROUP = "consul.hashicorp.com"
@@ -22,11 +23,25 @@ class MeshPod:
     services: list[Document]
     transparent: bool
 
+    @property
+    def annotations(self) -> Tree:
+        """Return the pods' annotations, as the files have them."""
+        return map_at(pod_of(self.document.data), "metadata", "annotations")
 
-def pod_of(data: Tree) -> Tree:
-    """Return an object's pod template, or the pod itself; empty for other objects."""
-    found = map_at(data, "spec", "jobTemplate", "spec", "template") or map_at(data, "spec", "template")
-    return data if data.get("kind") == "Pod" else found if map_at(found, "spec") else {}
+
+class Mesh:
+    """The pods of the mesh: by their workload, by each of their names in Consul, and by their Services."""
+
+    def __init__(self, inventory: Inventory, values: Tree) -> None:
+        self.pods = [pod for each in inventory.objects if (pod := _mesh_pod(each, inventory, values))]
+        self.by_workload = {pod.document: pod for pod in self.pods}
+        self.by_service = {(each.namespace, each.name): pod for pod in self.pods for each in pod.services}
+        self.by_name: dict[str, list[MeshPod]] = {}
+        for pod in self.pods:
+            for name in dict.fromkeys(pod.names):
+                self.by_name.setdefault(name, []).append(pod)
+        upstreams = (item for pod in self.pods for item in items_of(pod.annotations, "connect-service-upstreams"))
+        self.upstreams = {re.split("[.: ]", item)[0] for item in upstreams}
 
 
 def account_of(pod: Tree) -> str:
@@ -54,13 +69,7 @@ def covers(section: Tree, namespace: str) -> bool:
     return ("*" in allowed or namespace in allowed) and namespace not in denied
 
 
-def namespace_labels(objects: Sequence[Document], name: str) -> Tree:
-    """Return the labels of a namespace, if the files have it."""
-    found = (each.data for each in objects if each.kind == "Namespace" and each.name == name)
-    return map_at(next(found, None), "metadata", "labels")
-
-
-def mesh_pod(document: Document, objects: Sequence[Document], values: Tree) -> MeshPod | None:
+def _mesh_pod(document: Document, inventory: Inventory, values: Tree) -> MeshPod | None:
     """Return what an object's pods are in the mesh; None if they are outside."""
     pod, inject = pod_of(document.data), map_at(values, "connectInject")
     annotations, account = map_at(pod, "metadata", "annotations"), account_of(pod)
@@ -69,7 +78,11 @@ def mesh_pod(document: Document, objects: Sequence[Document], values: Tree) -> M
     if not map_at(pod, "spec") or not (text_at(annotations, MESH) != "false" if MESH in annotations else joins):
         return None
     services = sorted(
-        (each for each in objects if each.kind == "Service" and _selects(each, document)),
+        (
+            each
+            for each in inventory.services(document)
+            if not flag_at(each.data, "metadata", "labels", f"{CHART}service-ignore")
+        ),
         key=lambda each: (each.name != account, text_at(each.data, "spec", "clusterIP") == "None", len(each.name)),
     )
     if MESH in annotations:
@@ -80,18 +93,12 @@ def mesh_pod(document: Document, objects: Sequence[Document], values: Tree) -> M
         or [each.name for each in services[:1]]
         or [document.name if account == "default" else account]
     )
-    ports = items_of(annotations, "connect-service-port") or _default_port(pod, services)
+    written = [item.rpartition("=")[2].strip() for item in text_at(annotations, PORT).split(",") if item]
+    ports = written or items_of(annotations, "connect-service-port") or [*_served_ports(pod, services)][:1]
     transparent = flag_at(inject, "transparentProxy", "defaultEnabled", default=True)
-    for overrides in (namespace_labels(objects, document.namespace), annotations):
+    for overrides in (inventory.namespace_labels(document.namespace), annotations):
         transparent = flag_at(overrides, f"{CHART}transparent-proxy", default=transparent)
     return MeshPod(document, names, [port_number(pod, port) for port in ports], services, transparent)
-
-
-def _selects(service: Document, workload: Document) -> bool:
-    selector, labels = map_at(service.data, "spec", "selector"), map_at(pod_of(workload.data), "metadata", "labels")
-    ignored = flag_at(service.data, "metadata", "labels", f"{CHART}service-ignore")
-    matches = bool(selector) and all(labels.get(key) == value for key, value in selector.items())
-    return matches and service.namespace == workload.namespace and not ignored
 
 
 def target_ports(service: Document) -> list[str]:
@@ -99,7 +106,15 @@ def target_ports(service: Document) -> list[str]:
     return [text_at(port, "targetPort") or text_at(port, "port") for port in list_at(service.data, "spec", "ports")]
 
 
-def _default_port(pod: Tree, services: Sequence[Document]) -> list[str]:
-    containers = list_at(pod, "spec", "containers")[:1]
-    declared = [text_at(port, "containerPort") for each in containers for port in list_at(each, "ports")]
-    return [*declared, *(port for each in services for port in target_ports(each))][:1]
+def _served_ports(pod: Tree, services: Sequence[Document]) -> Iterator[str]:
+    """Yield the ports on which a pod is known to listen, beginning with the chart's choice.
+
+    A Service alone proves nothing: the chart needs one even for a pod with only outbound traffic.
+    """
+    containers = list_at(pod, "spec", "containers")
+    declared = [[text_at(port, "containerPort") for port in list_at(each, "ports")] for each in containers]
+    yield from declared[0] if declared else ()
+    probes = (map_at(each, f"{name}Probe") for each in containers for name in ("readiness", "liveness", "startup"))
+    probed = (text_at(probe, kind, "port") for probe in probes for kind in ("httpGet", "tcpSocket", "grpc"))
+    known = {*probed, *(port for ports in declared for port in ports)} - {""}
+    yield from (port for each in services for port in target_ports(each) if port_number(pod, port) in known)

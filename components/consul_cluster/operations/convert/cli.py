@@ -1,16 +1,18 @@
 """The command `consul-cluster convert`."""
 
 import sys
-from pathlib import Path
 from typing import Annotated
 
 import typer
 
-from consul_cluster.operations.terminal import OperationError, errors_presented
+from consul_cluster.operations.terminal import errors_presented
 
 
 def convert(
-    files: Annotated[list[str], typer.Argument(help="Values and manifests; - is standard input.", metavar="FILE...")],
+    files: Annotated[
+        list[str],
+        typer.Argument(help="Values and manifests, or folders with them; - is standard input.", metavar="FILE..."),
+    ],
     settings: Annotated[bool, typer.Option("--settings", help="Print only the settings.")] = False,
     manifests: Annotated[bool, typer.Option("--manifests", help="Print only the manifests.")] = False,
     namespace: Annotated[
@@ -27,22 +29,16 @@ def convert(
     """
     # Here, so that the other commands start without these modules.
     from consul_cluster.operations.convert.conversion import converted
+    from consul_cluster.operations.convert.files import read_files
     from consul_cluster.operations.convert.outcomes import report
 
     with errors_presented():
-        contents = {file: _read(file) for file in dict.fromkeys(files)}
+        contents, skipped = read_files(files)
         result = converted(contents, namespace, production=production, storage_class=storage_class)
     both = settings == manifests
     parts = [result.settings] if both or settings else []
     parts += result.manifests if both or manifests else []
     typer.echo("---\n".join(parts).encode(), nl=False)
-    print(report(result.notes), end="", file=sys.stderr)
+    print(report([*skipped, *result.notes]), end="", file=sys.stderr)
     if any(note.needs_action for note in result.notes):
         raise typer.Exit(3)
-
-
-def _read(file: str) -> bytes:
-    try:
-        return sys.stdin.buffer.read() if file == "-" else Path(file).read_bytes()
-    except OSError as error:
-        raise OperationError(f"{file} cannot be read ({error.strerror}): name files with YAML or JSON") from None

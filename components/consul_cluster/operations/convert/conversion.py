@@ -1,9 +1,10 @@
 """The steps of `consul-cluster convert`.
 
-1. Split the files into values and objects.
-2. Find the pods of the mesh, on which annotations, rules and routes depend.
-3. Turn each value and each object into outcomes: manifests, parts of the settings, and notes.
-4. Add the parts of the settings one by one. A part that the preview would refuse becomes a note.
+1. Split the files into values and objects. Leave out the objects that a controller creates.
+2. Set the old cluster's own objects apart. They give settings, and are not printed.
+3. Find the pods of the mesh, on which annotations, rules and routes depend.
+4. Turn each value and each object into outcomes: manifests, parts of the settings, and notes.
+5. Join the parts of the settings. A part that the preview would refuse becomes a note.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -11,22 +12,25 @@ from typing import NamedTuple
 
 from consul_cluster.addons.gateways.names import gateway_service
 from consul_cluster.basics.identity import AGENT, PROJECT
-from consul_cluster.operations.convert.chart_pods import CHART_GROUP, mesh_pod
+from consul_cluster.operations.convert.agent_config import is_agent_file
+from consul_cluster.operations.convert.chart_pods import CHART_GROUP, Mesh
 from consul_cluster.operations.convert.chart_values import chart_values, convert_values
 from consul_cluster.operations.convert.custom_resources import Rule, convert_resource
 from consul_cluster.operations.convert.documents import Document, read_documents
-from consul_cluster.operations.convert.gateway_api import (
-    GATEWAY_GROUP,
-    convert_gateway,
-    gateway_name,
-    is_consul_gateway,
-    parents,
-)
+from consul_cluster.operations.convert.gateway_api import convert_gateways
+from consul_cluster.operations.convert.gateway_guards import ServiceGuards
+from consul_cluster.operations.convert.gateway_objects import GATEWAY_GROUP, gateway_name, is_consul_gateway, referred
+from consul_cluster.operations.convert.inventory import Inventory
+from consul_cluster.operations.convert.leftovers import OldNames
+from consul_cluster.operations.convert.live_objects import controller_of
+from consul_cluster.operations.convert.old_cluster import old_cluster
+from consul_cluster.operations.convert.old_settings import convert_old_cluster
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.plain_objects import convert_object
-from consul_cluster.operations.convert.rule_placement import place_rules
+from consul_cluster.operations.convert.releases import unwrapped
+from consul_cluster.operations.convert.rule_placement import missing_calls, place_rules
 from consul_cluster.operations.convert.stack_config import stack_config
-from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, text_at
+from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, map_at, text_at
 from consul_cluster.operations.terminal import OperationError
 
 
@@ -42,13 +46,14 @@ def converted(
     files: Mapping[str, bytes], namespace: str, *, production: bool = False, storage_class: str = ""
 ) -> Conversion:
     """Return the conversion of the files' contents. Raises OperationError if one cannot be read."""
-    read = [each for file, content in files.items() for each in read_documents(file, content, namespace)]
-    documents = [each for each in read if isinstance(each, Document)]
     if not any(content.strip() for content in files.values()):
         raise OperationError(f"nothing is in {', '.join(files)}: name files with values or manifests")
-    values, objects = [each for each in documents if not each.kind], [each for each in documents if each.kind]
-    # The objects come first: an image that is too old for their gateways is refused, rather than the gateways.
-    outcomes = [*read, *_convert_objects(objects, chart_values(values)), *convert_values(values)]
+    read = [*_read(files, namespace)]
+    documents = [each for each in read if isinstance(each, Document)]
+    agent_files = [*filter(is_agent_file, documents)]
+    values = [each for each in documents if not each.kind and each not in agent_files]
+    objects = _convert_objects(Inventory([each for each in documents if each.kind]), agent_files, chart_values(values))
+    outcomes = [*read, *objects, *convert_values(values)]
     parts = [each for each in outcomes if isinstance(each, Carried)]
     first = [Carried("--production", "", {"environment": "production" if production else "development"})]
     if storage_class:
@@ -61,33 +66,77 @@ def converted(
     return Conversion(settings, [*manifests], [*(each for each in outcomes if isinstance(each, Note)), *refused])
 
 
-def _convert_objects(objects: Sequence[Document], values: Tree) -> Iterator[Outcome]:
-    """Yield the outcomes of all objects, each part of the settings after those that it needs."""
-    pods = [pod for each in objects if (pod := mesh_pod(each, objects, values))]
-    gateways = [*filter(is_consul_gateway, objects)]
-    names = {each.name: gateway_service(gateway_name(each)) for each in gateways}
-    rules: list[Rule] = []
-    for document in objects:
-        replaced_parents = sum(len(parents(document, each)) for each in gateways)
-        if document in gateways or 0 < replaced_parents >= len(list_at(document.data, "spec", "parentRefs")):
-            continue
-        if document.group.endswith(CHART_GROUP):
-            found = [*convert_resource(document, names)]
-            rules += [each for each in found if isinstance(each, Rule)]
-            yield from (each for each in found if isinstance(each, Note))
-        elif document.group == GATEWAY_GROUP and document.kind != "Gateway":
-            needless = document.kind.startswith("Reference") or "consul" in text_at(
-                document.data, "spec", "controllerName"
-            )
-            text = "left out, because the stack does not read it: apply it from your own file if another gateway does"
-            yield Note(document.source, "", text if needless else f"{text}, or pass its Gateway too", not needless)
+def _read(files: Mapping[str, bytes], namespace: str) -> Iterator[Document | Note]:
+    """Yield the values and the objects that people have written."""
+    read = [each for file, content in files.items() for each in read_documents(file, content, namespace)]
+    present = {(each.kind, each.name) for each in read if isinstance(each, Document)}
+    for each in read:
+        if isinstance(each, Note):
+            yield each
+        elif owner := controller_of(each.data):
+            kind, name = text_at(owner, "kind"), text_at(owner, "name")
+            if (kind, name) not in present and "consul" in str(each.data):
+                yield Note(each.source, f"{kind}/{name}", "left out, because its owner creates it: pass the owner")
+            else:
+                yield Note(each.file, f"{each.kind} {each.name}", "left out, because their owners create them", False)
         else:
-            yield from convert_object(document, objects, pods, values)
-    routed = [outcome for each in gateways for outcome in convert_gateway(each, objects, pods, values)]
+            yield from unwrapped(each)
+
+
+def _convert_objects(everything: Inventory, agent_files: Sequence[Document], values: Tree) -> Iterator[Outcome]:
+    """Yield the outcomes of all objects."""
+    old = old_cluster(everything)
+    of_old = [*convert_old_cluster(old, everything, agent_files, values)]
+    yield from of_old
+    inventory = Inventory([each for each in everything.objects if each not in old])
+    mesh = Mesh(inventory, values)
+    gateways = [each for each in inventory.objects if is_consul_gateway(each, inventory)]
+    domains = [text_at(each.settings, "domain") for each in of_old if isinstance(each, Carried)]
+    domains += [text_at(values, "global", "domain"), text_at(values, "domain")]
+    old_names = OldNames.of(inventory, mesh, {*old, *gateways}, domains)
+    resources = [each for each in inventory.objects if each.group.endswith(CHART_GROUP)]
+    for document in (each for each in inventory.objects if not each.group.endswith(CHART_GROUP)):
+        if _serves_chart(document, inventory):
+            yield from _gateway_api_notes(document, inventory)
+        else:
+            yield from convert_object(document, inventory, mesh, old_names, values)
+    new_names = {each.name: gateway_service(gateway_name(each)) for each in gateways}
+    found = [outcome for each in resources for outcome in convert_resource(each, new_names)]
+    yield from (each for each in found if isinstance(each, Note))
+    rules = [each for each in found if isinstance(each, Rule)]
+    guards = ServiceGuards(resources, rules)
+    routed = [*convert_gateways(gateways, inventory, mesh, guards, values)]
     settings = [each.settings for each in routed if isinstance(each, Carried)]
-    public = {text_at(name) for keys, name in leaves(settings, in_lists=True) if keys[-1:] == ("service",)}
-    yield from place_rules(rules, pods, public)
+    targets = (text_at(name) for keys, name in leaves(settings, in_lists=True) if keys[-1:] == ("service",))
+    public = {*guards.reached(targets)}
+    yield from place_rules(rules, mesh, public)
     yield from routed
-    if pods and not flag_at(values, "global", "acls", "manageSystemACLs"):
-        text = "without ACLs the chart allows all calls, and the stack denies them: write an intention for each call"
-        yield Note("", "", text, needs_action=bool(values) or not rules)
+    has_acls = flag_at(values, "global", "acls", "manageSystemACLs")
+    # Without values, rules suggest that ACLs are on.
+    yield from missing_calls(rules, mesh, public, were_open=not has_acls and (bool(values) or not rules))
+    if mesh.pods and not has_acls:
+        text = "without ACLs the chart allows all calls, and the stack denies each that no intention allows"
+        yield Note("", "", text, needs_action=False)
+
+
+def _serves_chart(document: Document, inventory: Inventory) -> bool:
+    """Return whether an object of the Gateway API may be for the chart's gateways, and for no other in the files."""
+    if document.group != GATEWAY_GROUP or document.kind == "Gateway":
+        return is_consul_gateway(document, inventory)
+    if document.kind == "GatewayClass":
+        return "consul" in text_at(document.data, "spec", "controllerName")
+    return all(is_consul_gateway(each, inventory) for each in _parents(document, inventory) if each)
+
+
+def _gateway_api_notes(document: Document, inventory: Inventory) -> Iterator[Note]:
+    """Yield why an object is left out, unless it becomes a part of `apiGateways`."""
+    text = "left out, because the stack does not read it: apply it from your own file if another gateway does"
+    parents = _parents(document, inventory)
+    if not all(parents):
+        yield Note(document.source, "spec.parentRefs", f"{text}, or pass its Gateway too")
+    elif not parents and document.kind != "Gateway":
+        yield Note(document.source, "", text, needs_action=not document.kind.startswith(("Reference", "GatewayClass")))
+
+
+def _parents(route: Document, inventory: Inventory) -> list[Document | None]:
+    return [referred(route, map_at(each), inventory) for each in list_at(route.data, "spec", "parentRefs")]

@@ -9,7 +9,7 @@ from consul_cluster.addons.config_entries.names import INTENTIONS, KINDS
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
-from consul_cluster.operations.convert.trees import Keys, Tree, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import Keys, Tree, leaves, list_at, map_at, text_at
 
 _PEERS = (
     "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"
@@ -23,8 +23,9 @@ _BY_HAND = {
         "its services need addresses: set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)"
     ),
     "Registration": "services outside Kubernetes are a setting: set externalServices (docs/how-to/addons/services.md)",
-    "GatewayClassConfig": (
-        "gateways have no class: set gatewayPods, and serviceType in apiGateways (docs/how-to/addons/gateways.md)"
+    **dict.fromkeys(
+        ("GatewayPolicy", "RouteAuthFilter"),
+        "gateways check no login: check it in the service or its intentions, or keep the chart for this gateway",
     ),
     "JWTProvider": (
         "it may have keys and local files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)"
@@ -88,6 +89,11 @@ class _UnknownKeyError(Exception):
 def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterator[Rule | Note]:
     """Yield the config entry for a custom resource. `gateways` has the new name of each gateway's service."""
     kind, source = to_snake(document.kind).replace("_", "-"), document.source
+    if document.kind == "GatewayClassConfig":
+        text = "gateways have no class: set gatewayPods and serviceMetadata (docs/how-to/addons/gateways.md)"
+        yield from (Note(source, f"spec.{key}", text) for key in map_at(document.data, "spec") if key != "serviceType")
+        yield Note(source, "spec.serviceType", "it applies only to Gateways that you pass with their class", False)
+        return
     if document.kind in _BY_HAND or kind not in KINDS[: KINDS.index(INTENTIONS) + 1]:
         yield Note(source, "", _BY_HAND.get(document.kind, _NO_KIND))
         return
@@ -111,7 +117,15 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
     for caller in list_at(body, "Sources"):
         if text_at(caller, "Name") in gateways and not text_at(caller, "Peer"):
             caller["Name"] = gateways[text_at(caller, "Name")]
+    if any("JWT" in keys for keys, _ in leaves(body, in_lists=True)):
+        yield Note(source, "", "its JWT needs a jwt-provider in configEntries (docs/how-to/addons/intentions.md)")
     yield Rule(document, {"Kind": kind, "Name": name, **body})
+
+
+def services_of(entry: Tree) -> set[str]:
+    """Return an entry's own service, and those to which it leads."""
+    targets = (text_at(value) for keys, value in leaves(entry, in_lists=True) if keys[-1] == "Service")
+    return {text_at(entry, "Name"), *filter(None, targets)}
 
 
 def _translated(value: Any, keys: Keys, omitted: list[Keys]) -> Any:

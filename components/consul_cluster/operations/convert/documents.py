@@ -2,18 +2,32 @@
 
 import json
 import re
+import shlex
 from collections import Counter
 from collections.abc import Iterator
-from contextlib import suppress
 from dataclasses import dataclass
+from functools import cached_property
+from pathlib import PurePath
 
 import yaml
 
+from consul_cluster.operations.convert.live_objects import controller_of, is_built_in, without_server_fields
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import without_secret_comments
 from consul_cluster.operations.convert.trees import Tree, list_at, map_at, text_at
-from consul_cluster.operations.convert.yaml_text import comments, dump, key_lines, load
+from consul_cluster.operations.convert.yaml_text import (
+    TooLargeError,
+    comments,
+    dump,
+    key_lines,
+    load,
+    load_json,
+    rewritten,
+)
 from consul_cluster.operations.terminal import OperationError
+
+KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
+"""The names of the file that kustomize reads."""
 
 _SEPARATOR = re.compile(r"^(?:---|\.\.\.|%YAML .*|(?:USER-SUPPLIED|COMPUTED) VALUES:)(?: +|$)", re.MULTILINE)
 
@@ -26,16 +40,16 @@ _REMEDIES = {
 }
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, eq=False)
 class Document:
-    """A chart's values, or an object of Kubernetes."""
+    """A chart's values, or an object of Kubernetes. It equals only itself."""
 
     file: str
     text: str
     data: Tree
     default_namespace: str
 
-    @property
+    @cached_property
     def kind(self) -> str:
         """Return the object's kind; empty for values."""
         return text_at(self.data, "kind") if self.data.keys() & {"apiVersion", "metadata"} else ""
@@ -45,15 +59,20 @@ class Document:
         """Return the object's API group."""
         return text_at(self.data, "apiVersion").rpartition("/")[0]
 
-    @property
+    @cached_property
     def name(self) -> str:
         """Return the object's name."""
         return text_at(self.data, "metadata", "name")
 
-    @property
+    @cached_property
     def namespace(self) -> str:
         """Return the namespace in which the object is applied."""
         return text_at(self.data, "metadata", "namespace") or self.default_namespace
+
+    @property
+    def is_service(self) -> bool:
+        """Return whether the object is a Service of Kubernetes. Other API groups have this kind too."""
+        return self.kind == "Service" and not self.group
 
     @property
     def source(self) -> str:
@@ -71,12 +90,32 @@ class Document:
         return {"apiVersion": "v1", "kind": kind, "metadata": {"name": name, **namespace}}
 
 
+def kustomize_advice(folder: PurePath) -> str:
+    """Return how to convert a folder with a kustomization, which may change any of its objects."""
+    return f"render it, as in kubectl kustomize {shlex.quote(str(folder))} | consul-cluster convert -"
+
+
 def read_documents(file: str, content: bytes, namespace: str) -> Iterator[Document | Note]:
     """Yield the documents of a file. Raises OperationError, which quotes nothing: any line may have a secret."""
-    line, heading, text_of_file = 1, "", _decoded(file, content)
+    path, text = PurePath(file), _decoded(file, content)
+    # JSON may have tabs, and kubectl cannot read it as the first of several YAML documents.
+    found = [Document(file, "", data, namespace)] if (data := load_json(text)) else _of_yaml(file, text, namespace)
+    for each in found:
+        if isinstance(each, Note):
+            yield each
+        elif path.name in KUSTOMIZATIONS or each.group == "kustomize.config.k8s.io":
+            yield Note(file, "", f"the kustomization is not applied: {kustomize_advice(path.parent)}")
+        else:
+            yield from _items(each)
+
+
+def _of_yaml(file: str, text_of_file: str, namespace: str) -> Iterator[Document | Note]:
+    line, heading = 1, ""
     for part in _SEPARATOR.split(text_of_file):
         try:
             data = load(part)
+        except TooLargeError as error:
+            raise OperationError(f"{file}, line {line}: {error}") from None
         except yaml.YAMLError as error:
             line += getattr(getattr(error, "problem_mark", None), "line", 0)
             wrong = text_of_file.split("\n")[line - 1 :][:1]
@@ -95,7 +134,7 @@ def read_documents(file: str, content: bytes, namespace: str) -> Iterator[Docume
         for key, count in Counter(path for path, _ in key_lines(text)).items():
             if count > 1:
                 yield Note(document.source, key, "the key is there twice, and only the last one counts: merge them")
-        yield from _items(document)
+        yield document
     if heading:
         yield Note(file, "", "the comments after the last document are left out", needs_action=False)
 
@@ -105,16 +144,31 @@ def _decoded(file: str, content: bytes) -> str:
         text = content.decode(json.detect_encoding(content))
     except UnicodeError:
         raise OperationError(f"{file} is not UTF-8 or UTF-16: save it as UTF-8") from None
-    # JSON may have tabs, and kubectl cannot read it as the first of several YAML documents.
-    with suppress(ValueError, RecursionError):
-        return dump(json.loads(text))
     return re.sub(r"\r\n?", "\n", text)
 
 
-def _items(document: Document) -> Iterator[Document]:
-    """Yield the objects of a List, or the document itself."""
-    if not (document.kind.endswith("List") and "items" in document.data):
+def _items(document: Document) -> Iterator[Document | Note]:
+    """Yield the objects of a List, or the document itself, without what Kubernetes has added."""
+    if document.kind.endswith("List") and "items" in document.data:
+        # In the API's own lists, such as a PodList, the items have no kind.
+        header = {"apiVersion": document.data.get("apiVersion"), "kind": document.kind.removesuffix("List")}
+        for index, item in enumerate(map(map_at, list_at(document.data, "items"))):
+            data = header | item if header["kind"] else item
+            text = "" if index else "".join(f"{comment}\n" for comment in document.comments)
+            yield from _items(Document(document.file, text, data, document.default_namespace))
+    elif is_built_in(document.data):
+        yield Note(document.source, "", "left out, because Kubernetes creates it", needs_action=False)
+    elif controller_of(document.data):
         yield document
-        return
-    for index, item in enumerate(map(map_at, list_at(document.data, "items"))):
-        yield Document(document.file, dump(item, () if index else document.comments), item, document.default_namespace)
+    else:
+        data = without_server_fields(document.data)
+        if data is not document.data:
+            yield Note(document.file, "", "fields that Kubernetes writes, such as status and uid, are left out", False)
+        yield Document(document.file, _text_for(document, data), data, document.default_namespace)
+
+
+def _text_for(document: Document, data: Tree) -> str:
+    """Return a document's text with another value. JSON and the items of a List have no text but comments."""
+    if all(line.startswith("#") for line in document.text.splitlines()):
+        return document.text + dump(data, indents_lists=False)
+    return document.text if data is document.data else rewritten(document.text, data)

@@ -2,14 +2,22 @@
 
 import re
 from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-from consul_cluster.operations.convert.chart_pods import MeshPod
+from consul_cluster.addons.gateways.names import gateway_service
+from consul_cluster.operations.convert.chart_pods import Mesh
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.gateway_guards import (
+    ServiceGuards,
+    listener_guards,
+    network_guards,
+    route_guards,
+)
+from consul_cluster.operations.convert.gateway_objects import Attached, attached, class_config, gateway_name
+from consul_cluster.operations.convert.inventory import Inventory
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
-from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, text_at
-
-GATEWAY_GROUP = "gateway.networking.k8s.io"
+from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, text_at
 
 # What the setting can express, as PATH=VALUE.
 _OF_GATEWAY = re.compile(
@@ -22,78 +30,126 @@ _OF_RULE = re.compile(
 )
 _ROUTE_KINDS = {"HTTP": "HTTPRoute", "HTTPS": "HTTPRoute", "TCP": "TCPRoute"}
 
+# Annotations of tools, which do not change a Gateway's Service.
+_OF_TOOLS = re.compile(
+    r"[^/]*$|[\w.-]*(argoproj\.io|helm\.sh|fluxcd\.io|consul\.hashicorp\.com|kubectl\.kubernetes\.io)/"
+)
 
-def is_consul_gateway(document: Document) -> bool:
-    """Return whether an object is a Gateway of the chart."""
-    return document.kind == "Gateway" and "consul" in text_at(document.data, "spec", "gatewayClassName")
-
-
-def gateway_name(gateway: Document) -> str:
-    """Return a Gateway's key in the setting, which has at most 16 characters. The stack appends `-gateway`."""
-    return gateway.name.removesuffix("-gateway")[:16].rstrip("-")
+# The classes that HashiCorp's chart creates.
+_CHART_CLASSES = ("consul", "consul-api-gateway")
 
 
-def parents(route: Document, gateway: Document) -> list[Tree]:
-    """Return a route's references to a Gateway."""
-    return [
-        each
-        for each in list_at(route.data, "spec", "parentRefs")
-        if (text_at(each, "name"), text_at(each, "namespace") or route.namespace) == (gateway.name, gateway.namespace)
-    ]
+@dataclass(frozen=True)
+class _Context:
+    """What the listeners of all Gateways depend on."""
+
+    routes: Attached
+    policies: Attached
+    mesh: Mesh
+    guards: ServiceGuards
 
 
-def convert_gateway(
-    gateway: Document, objects: Sequence[Document], pods: Sequence[MeshPod], values: Tree
+def convert_gateways(
+    gateways: Sequence[Document], inventory: Inventory, mesh: Mesh, guards: ServiceGuards, values: Tree
 ) -> Iterator[Outcome]:
-    """Yield a part of the setting for each listener that has routes."""
-    source, name, listeners = gateway.source, gateway_name(gateway), list_at(gateway.data, "spec", "listeners")
-    if next(each for each in objects if is_consul_gateway(each) and gateway_name(each) == name) is not gateway:
-        yield Note(source, "", f"left out with its routes, because another Gateway also becomes {name}: rename one")
+    """Yield a part of the setting for each listener that has routes, and that loses no guard."""
+    context = _Context(attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs"), mesh, guards)
+    first = {gateway_name(each): each for each in reversed(gateways)}
+    for gateway in gateways:
+        source, name = gateway.source, gateway_name(gateway)
+        if first[name] is not gateway:
+            yield Note(source, "", f"left out with its routes, because another Gateway also becomes {name}: rename one")
+            continue
+        yield from _gateway_notes(gateway)
+        for route, references in context.routes.get(gateway, {}).items():
+            yield from _route_notes(route, references, gateway)
+        service_type, reason = _service_type(gateway, inventory, values)
+        if reason:
+            yield Note(source, "", f"its Service gets the type ClusterIP, because {reason}")
+        for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
+            yield from _listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type, context)
+
+
+def _gateway_notes(gateway: Document) -> Iterator[Note]:
+    source, manual = gateway.source, "docs/how-to/addons/gateways.md"
+    for path in _others(at(gateway.data, "spec"), _OF_GATEWAY):
+        yield Note(source, f"spec.{path}", f"apiGateways has no such key: see {manual}")
+    for key in (key for key in ("labels", "annotations") if at(gateway.data, "metadata", key)):
+        yield Note(source, f"metadata.{key}", "a gateway has no labels or annotations", needs_action=False)
+    for key in (key for key in map_at(gateway.data, "metadata", "annotations") if not _OF_TOOLS.match(key)):
+        yield Note(source, key, f"if the gateway's Service needs this annotation, set serviceMetadata ({manual})")
+
+
+def _route_notes(route: Document, references: Sequence[Tree], gateway: Document) -> Iterator[Note]:
+    listeners = list_at(gateway.data, "spec", "listeners")
+    admitting = [listener for listener in listeners if _attaches(route, references, gateway, listener)]
+    for key in (key for key in ("labels", "annotations") if at(route.data, "metadata", key)):
+        yield Note(route.source, f"metadata.{key}", "a route has no labels or annotations", needs_action=False)
+    for index, host in enumerate(map(text_at, list_at(route.data, "spec", "hostnames"))):
+        if admitting and not any(_covers(listener, host) for listener in admitting):
+            yield Note(route.source, f"spec.hostnames.{index}", "no listener has this host: write it in apiGateways")
+    if not admitting:
+        yield Note(route.source, "", "no listener for HTTP or TCP admits the route: write it in apiGateways")
+    text = (
+        "a rule with more than a prefix and a Service is left out, so a shorter prefix gets its requests: write an "
+        "http-route (docs/how-to/addons/gateways.md)"
+    )
+    for index, rule in enumerate(list_at(route.data, "spec", "rules")):
+        yield from (Note(route.source, f"spec.rules.{index}.{path}", text) for path in _others(rule, _OF_RULE))
+
+
+def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tuple[str, str]:
+    """Return the type of a Gateway's Service. If it is ClusterIP as a precaution, also return why, and what to do."""
+    if config := class_config(gateway, inventory):
+        wanted = text_at(config.data, "spec", "serviceType") or "ClusterIP"
+    elif text_at(gateway.data, "spec", "gatewayClassName") in _CHART_CLASSES:
+        sections = (map_at(values, "connectInject", "apiGateway"), map_at(values, "apiGateway"))
+        written = (text_at(each, "managedGatewayClass", "serviceType") for each in sections)
+        wanted = next(filter(None, written), "LoadBalancer")
+    else:
+        return "ClusterIP", "its class may be private: pass its GatewayClass and GatewayClassConfig too"
+    if wanted != "ClusterIP" and (guards := ", ".join(network_guards(gateway, inventory))):
+        return "ClusterIP", f"it would lose {guards}: restrict its callers in another way, and set serviceType"
+    return wanted, ""
+
+
+def _listener(gateway: Document, key: str, listener: Tree, service_type: str, context: _Context) -> Iterator[Outcome]:
+    source, name = gateway.source, gateway_name(gateway)
+    routes = [
+        each for each, found in context.routes.get(gateway, {}).items() if _attaches(each, found, gateway, listener)
+    ]
+    targets = [target for route in routes for target in _targets(route, listener, context.mesh)]
+    services, caller = context.guards.reached(each["service"] for each in targets), gateway_service(name)
+    lost = [
+        *listener_guards(listener, context.policies.get(gateway, {})),
+        *(guard for route in routes for guard in route_guards(route, context.policies.get(route, ()))),
+        *(guard for service in services for guard in context.guards.lost(service, caller)),
+    ]
+    if lost:
+        text = "left out, because anybody could call its routes without this guard (docs/how-to/convert.md#gateways)"
+        yield from (Note(source, key, f"{text}: {guard}") for guard in lost)
         return
+    if not context.mesh.pods:
+        yield Note(source, key, "left out, because no pod in the files is in the mesh: pass the gateway's services too")
+        return
+    tcp = text_at(listener, "protocol") == "TCP"
+    if not targets or (tcp and targets[1:]):
+        advice = "pass them too" if not routes else "it has none that apiGateways can express, or several for TCP"
+        yield Note(source, key, f"left out, because a listener needs HTTP routes or one TCP route: {advice}")
+        return
+    new: Tree = {"port": at(listener, "port"), **({"service": targets[0]["service"]} if tcp else {"routes": targets})}
+    for certificate in list_at(listener, "tls", "certificateRefs")[:1]:
+        new["tlsSecret"] = text_at(certificate, "name")
+        yield Note(source, f"{key}.tls", "the gateway runs in the cluster's namespace: copy the Secret there")
     text = f"the Service is consul-{name}-gateway in the cluster's namespace, and may call the services of its routes"
     yield Note(source, "", text, needs_action=False)
-    unknown = [f"spec.{path}" for path in _others(at(gateway.data, "spec"), _OF_GATEWAY)]
-    unknown += [f"metadata.{key}" for key in ("labels", "annotations") if at(gateway.data, "metadata", key)]
-    yield from (
-        Note(source, path, "apiGateways has no such key: see docs/how-to/addons/gateways.md") for path in unknown
-    )
-    routes = [each for each in objects if parents(each, gateway)]
-    for route in routes:
-        admitting = [listener for listener in listeners if _attaches(route, gateway, listener)]
-        for key in (key for key in ("labels", "annotations") if at(route.data, "metadata", key)):
-            yield Note(route.source, f"metadata.{key}", "a route has no labels or annotations", needs_action=False)
-        for index, host in enumerate(map(text_at, list_at(route.data, "spec", "hostnames"))):
-            if admitting and not any(_covers(listener, host) for listener in admitting):
-                yield Note(
-                    route.source, f"spec.hostnames.{index}", "no listener has this host: write it in apiGateways"
-                )
-        if not admitting:
-            yield Note(route.source, "", "no listener for HTTP or TCP admits the route: write it in apiGateways")
-        for index, rule in enumerate(list_at(route.data, "spec", "rules")):
-            text = (
-                "a rule with more than a prefix and a Service is left out: write an http-route "
-                "(docs/how-to/addons/gateways.md)"
-            )
-            yield from (Note(route.source, f"spec.rules.{index}.{path}", text) for path in _others(rule, _OF_RULE))
-    service_type = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType")
-    for index, listener in enumerate(listeners):
-        key, attached = f"spec.listeners.{index}", [each for each in routes if _attaches(each, gateway, listener)]
-        targets = [target for route in attached for target in _targets(route, listener, pods)]
-        tcp = text_at(listener, "protocol") == "TCP"
-        if not targets or (tcp and targets[1:]):
-            yield Note(source, key, "left out, because a listener needs HTTP routes or one TCP route: pass them too")
-            continue
-        new: Tree = {
-            "port": at(listener, "port"),
-            **({"service": targets[0]["service"]} if tcp else {"routes": targets}),
-        }
-        for certificate in list_at(listener, "tls", "certificateRefs")[:1]:
-            new["tlsSecret"] = text_at(certificate, "name")
-            yield Note(source, f"{key}.tls", "the gateway runs in the cluster's namespace: copy the Secret there")
-        setting = {name: {"serviceType": service_type or "LoadBalancer", "listeners": [new]}}
-        yield Carried(
-            source, key, {"apiGateways": setting}, [text for each in (gateway, *attached) for text in each.comments]
-        )
+    settings: Tree = {"apiGateways": {name: {"serviceType": service_type, "listeners": [new]}}}
+    # If the settings refuse one of these entries, they refuse the listener with it.
+    entries = {
+        (each["Kind"], each["Name"]): each for service in services for each in context.guards.entries(service, caller)
+    }
+    settings |= {"configEntries": [*entries.values()]} if entries else {}
+    yield Carried(source, key, settings, [text for each in (gateway, *routes) for text in each.comments])
 
 
 def _others(value: object, known: re.Pattern[str]) -> list[str]:
@@ -101,11 +157,11 @@ def _others(value: object, known: re.Pattern[str]) -> list[str]:
     return [path for path, text in found if text and not known.match(f"{path}={text}")]
 
 
-def _attaches(route: Document, gateway: Document, listener: Tree) -> bool:
+def _attaches(route: Document, references: Sequence[Tree], gateway: Document, listener: Tree) -> bool:
     admitted = route.namespace == gateway.namespace or text_at(listener, "allowedRoutes", "namespaces", "from") == "All"
     chosen = any(
         at(each, "sectionName") in (None, at(listener, "name")) and at(each, "port") in (None, at(listener, "port"))
-        for each in parents(route, gateway)
+        for each in references
     )
     return admitted and chosen and route.kind == _ROUTE_KINDS.get(text_at(listener, "protocol"))
 
@@ -114,14 +170,14 @@ def _covers(listener: Tree, host: str) -> bool:
     return fnmatchcase(host, text_at(listener, "hostname") or "*")
 
 
-def _targets(route: Document, listener: Tree, pods: Sequence[MeshPod]) -> Iterator[Tree]:
-    in_consul = {(each.namespace, each.name): pod.names[0] for pod in pods for each in pod.services}
+def _targets(route: Document, listener: Tree, mesh: Mesh) -> Iterator[Tree]:
     own = text_at(listener, "hostname")
     hosts = [*map(text_at, list_at(route.data, "spec", "hostnames"))] or [own]
     for rule in list_at(route.data, "spec", "rules"):
         paths = [text_at(match, "path", "value") or "/" for match in list_at(rule, "matches")] or ["/"]
         for backend in () if _others(rule, _OF_RULE) else list_at(rule, "backendRefs"):
             name = text_at(backend, "name")
-            service = in_consul.get((text_at(backend, "namespace") or route.namespace, name), name)
+            pod = mesh.by_service.get((text_at(backend, "namespace") or route.namespace, name))
+            service = pod.names[0] if pod else name
             for host in (each for each in hosts if _covers(listener, each)):
                 yield from ({**({"host": host} if host else {}), "path": path, "service": service} for path in paths)

@@ -4,7 +4,7 @@ The private functions change `data`, which is a copy of the document's.
 """
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from copy import deepcopy
 
 from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
@@ -19,8 +19,11 @@ from consul_cluster.operations.convert.chart_annotations import (
     removal_note,
     service_annotations,
 )
-from consul_cluster.operations.convert.chart_pods import CHART, MeshPod, account_of, covers, namespace_labels, pod_of
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, account_of, covers
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
+from consul_cluster.operations.convert.leftovers import OldNames, chart_keys, old_addresses
+from consul_cluster.operations.convert.old_cluster import agent_of
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
@@ -31,57 +34,63 @@ _SERVICE_NAME = re.compile(f"(?!(default|{Naming(AGENT, AGENT).reserved_services
 
 
 def convert_object(
-    document: Document, objects: Sequence[Document], pods: Sequence[MeshPod], values: Tree
+    document: Document, inventory: Inventory, mesh: Mesh, old_names: OldNames, values: Tree
 ) -> Iterator[Outcome]:
     """Yield an object's manifest, with the settings and the objects that it needs."""
     source, data = document.source, deepcopy(document.data)
+    yield from old_addresses(document, old_names)
     if document.kind == "Secret":
-        yield Note(source, "", "a Secret is never printed: apply it from your own file")
+        yield Note(source, "", "a Secret is never printed: apply it from your own file, and convert without it")
         return
-    # `kubectl get` prints this copy of the old object, and `kubectl apply` writes a new one.
-    map_at(data, "metadata", "annotations").pop("kubectl.kubernetes.io/last-applied-configuration", None)
+    if agent_of(document):
+        text = "its pods run an agent of the old cluster: replace that container (docs/how-to/addons/applications.md)"
+        yield Note(source, "", text)
     template = pod_of(data)
     old = map_at(template, "metadata", "annotations")
-    if pod := next((each for each in pods if each.document is document), None):
+    if pod := mesh.by_workload.get(document):
         namespaces = [document.namespace]
         yield Carried(source, "", {"clientNamespaces": namespaces, "registerPods": True, "meshNamespaces": namespaces})
-        if obstacle := _obstacle(pod, objects):
+        if obstacle := _obstacle(pod, inventory):
             yield Note(source, "", f"left out, because {obstacle}, and convert again")
             return
         if MESH not in old:
-            yield from _annotate(document, template, pod_annotations(pod, pods, values), OF_PODS)
-            yield from _set_account(pod, template, objects)
-        for used in re.findall(r"_CONNECT_SERVICE_(?:HOST|PORT)|\.virtual\b", document.text):
-            advice = "call a listed upstream at 127.0.0.1:PORT, and others by their Service"
-            yield Note(source, f"*{used}", f"it uses the chart's variables or virtual names: {advice}")
+            yield from _annotate(document, template, pod_annotations(pod, mesh, values), OF_PODS)
+            yield from _set_account(pod, template, inventory)
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
             yield Note(document.file, "", f"{text} (docs/how-to/addons/transparent-proxy.md)", needs_action=False)
     elif CHART_INJECT in old and not flag_at(old, CHART_INJECT):
         yield from _annotate(document, template, [("mesh", "false")], "connect-inject")
-    elif document.kind == "Service":
-        yield from _sync(document, data, map_at(values, "syncCatalog"), pods)
+    elif document.is_service:
+        yield from _sync(document, data, map_at(values, "syncCatalog"), mesh)
+    if not (values or pod):
+        yield from _undecided(document, old, CHART_INJECT)
+    if not values and document.is_service:
+        yield from _undecided(document, map_at(document.data, "metadata", "annotations"), f"{CHART}service-sync")
     yield from _annotate(document, template)
-    yield from _annotate(document, data)
+    # An operator may copy the annotations of its custom resource to pods.
+    if template or ("." not in document.group.removesuffix(".k8s.io") and not is_patch(data)):
+        yield from _annotate(document, data)
     annotations = map_at(template, "metadata", "annotations")
     if MESH in annotations and flag_at(values, "connectInject", "default"):
         # While both clusters run, the chart would add a second Envoy.
         annotations[CHART_INJECT] = "false"
+    yield from chart_keys(document, data, inventory, old_names)
     yield from _move_secrets(document, template)
     text = "left out, because it seems to have a secret: move that to a Secret, or apply the object from your own file"
     yield from [Note(source, path, text) for path, _ in secrets_in(data)] or [Manifest(rewritten(document.text, data))]
 
 
-def _obstacle(pod: MeshPod, objects: Sequence[Document]) -> str:
+def _obstacle(pod: MeshPod, inventory: Inventory) -> str:
     """Return why Kubernetes would refuse the pods, and what to do; or an empty string."""
     template = pod_of(pod.document.data)
-    level = text_at(namespace_labels(objects, pod.document.namespace), "pod-security.kubernetes.io/enforce")
+    level = text_at(inventory.namespace_labels(pod.document.namespace), "pod-security.kubernetes.io/enforce")
     if not _SERVICE_NAME.fullmatch(pod.names[0]):
         return f"no service can have its name: write another in {CHART}connect-service"
     if flag_at(template, "spec", "hostNetwork"):
         return "a pod in the mesh cannot have hostNetwork: remove that"
     if text_at(template, "metadata", "annotations", f"{CHART_INJECT}-status"):
-        return "the pod has the chart's sidecars: take the manifest of its workload"
+        return "the pod has the chart's sidecars: pass the manifest from which it was created"
     if pod.transparent and level in ("baseline", "restricted"):
         return (
             f"its namespace refuses NET_ADMIN: set {CHART}transparent-proxy to false (docs/how-to/addons/upstreams.md)"
@@ -89,13 +98,18 @@ def _obstacle(pod: MeshPod, objects: Sequence[Document]) -> str:
     return ""
 
 
+def _undecided(document: Document, annotations: Tree, switch: str) -> Iterator[Note]:
+    """Yield a note if the chart's annotations have an effect only by a default in its values, which are missing."""
+    if switch not in annotations and any(key.startswith(CHART) for key in annotations):
+        yield Note(document.source, switch, "the chart's values decide without this key: pass them too, or write it")
+
+
 def _annotate(document: Document, data: Tree, new: Iterable[Annotation | Note] = (), read: str = "") -> Iterator[Note]:
     """Replace the chart's annotations. Yield a note for each whose name does not match `read`."""
     old = map_at(data, "metadata", "annotations")
     result = {key: value for key, value in old.items() if not key.startswith(CHART)}
-    yield from (
-        removal_note(document, key) for key in old if key not in result and not re.fullmatch(read, key[len(CHART) :])
-    )
+    for key in (key for key in old if key not in result and not re.fullmatch(read, key[len(CHART) :])):
+        yield removal_note(document, key, text_at(old, key), is_read=read in (OF_PODS, OF_SERVICES))
     for each in new:
         if isinstance(each, Note):
             yield each
@@ -105,7 +119,7 @@ def _annotate(document: Document, data: Tree, new: Iterable[Annotation | Note] =
         data["metadata"] = map_at(data, "metadata") | {"annotations": result}
 
 
-def _set_account(pod: MeshPod, data: Tree, objects: Sequence[Document]) -> Iterator[Outcome]:
+def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Outcome]:
     """Give the pod the ServiceAccount with the name of its service, so that rules and callers keep that name."""
     document, name, old = pod.document, pod.names[0], account_of(data)
     if not pod.services and pod.ports:
@@ -116,18 +130,18 @@ def _set_account(pod: MeshPod, data: Tree, objects: Sequence[Document]) -> Itera
     data["spec"]["serviceAccountName"] = name
     text = f"the pods get the ServiceAccount with their service's name: give it any roles and pull secrets of {old}"
     yield Note(document.source, "serviceAccountName", text, needs_action=old != "default")
-    if ("ServiceAccount", document.namespace, name) not in ((each.kind, each.namespace, each.name) for each in objects):
+    if not inventory.find("ServiceAccount", name, document.namespace):
         yield Manifest(dump(document.neighbor("ServiceAccount", name)))
 
 
-def _sync(service: Document, data: Tree, sync: Tree, pods: Sequence[MeshPod]) -> Iterator[Outcome]:
+def _sync(service: Document, data: Tree, sync: Tree, mesh: Mesh) -> Iterator[Outcome]:
     old, key = map_at(data, "metadata", "annotations"), f"{CHART}service-sync"
     by_default = flag_at(sync, "enabled") and all(flag_at(sync, each, default=True) for each in ("default", "toConsul"))
     if f"{PREFIX}service" in old or not covers(sync, service.namespace):
         return
     if not flag_at(old, key, default=by_default):
         yield from _annotate(service, data, [("service", "false")] if key in old else [], "service-sync")
-    elif any(service in pod.services for pod in pods):
+    elif (service.namespace, service.name) in mesh.by_service:
         yield Note(service.source, "", "it is not synced, because its pods register in the mesh", needs_action=False)
     else:
         yield from _annotate(service, data, service_annotations(service), OF_SERVICES)
@@ -138,7 +152,7 @@ def _sync(service: Document, data: Tree, sync: Tree, pods: Sequence[MeshPod]) ->
 
 def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:
     """Let environment variables take their secrets from a Secret."""
-    for container in (*list_at(data, "spec", "initContainers"), *list_at(data, "spec", "containers")):
+    for container in containers_of(data):
         secret = f"{document.name}-{text_at(container, 'name')}-env"
         for variable in list_at(container, "env"):
             name = text_at(variable, "name")
@@ -147,10 +161,4 @@ def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:
                 variable["valueFrom"] = {"secretKeyRef": {"name": secret, "key": name}}
                 yield Note(
                     document.source, name, f"a secret is never printed: create the Secret {secret} with these keys"
-                )
-            elif name == "CONSUL_HTTP_ADDR":
-                yield Note(
-                    document.source,
-                    name,
-                    "Consul has another address, with TLS and ACLs: see docs/reference/outputs.md",
                 )

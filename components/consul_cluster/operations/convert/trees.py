@@ -1,6 +1,6 @@
 """Read and combine nested maps and lists in which any value may have a wrong type."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, cast
 
 Tree = dict[str, Any]
@@ -10,7 +10,7 @@ Keys = tuple[str, ...]
 def at(value: object, *keys: str) -> Any:
     """Return the value below the keys, or None."""
     for key in keys:
-        value = map_at(value).get(key)
+        value = cast("Tree", value).get(key) if isinstance(value, dict) else None
     return value
 
 
@@ -40,12 +40,16 @@ def flag_at(value: object, *keys: str, default: bool = False) -> bool:
 
 def leaves(value: Any, keys: Keys = (), *, in_lists: bool = False) -> Iterator[tuple[Keys, Any]]:
     """Yield each value that has no keys of its own, after the keys that lead to it."""
-    items = {str(index): each for index, each in enumerate(list_at(value))} if in_lists else {}
-    children = map_at(value) or items
-    for key, child in children.items():
-        yield from leaves(child, (*keys, key), in_lists=in_lists)
-    if not children:
+    children: Iterable[tuple[object, Any]]
+    if value and isinstance(value, dict):
+        children = cast("Tree", value).items()
+    elif value and in_lists and isinstance(value, list):
+        children = enumerate(cast("list[Any]", value))
+    else:
         yield keys, value
+        return
+    for key, child in children:
+        yield from leaves(child, (*keys, str(key)), in_lists=in_lists)
 
 
 def nested(keys: Sequence[str], value: Any) -> Any:

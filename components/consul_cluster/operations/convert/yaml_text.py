@@ -4,23 +4,34 @@ ruamel.yaml cannot replace this module: it formats the whole document again, and
 test_yaml_text.py has the cases.
 """
 
+import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
-from itertools import islice
+from math import isinf
 from typing import Any, cast
 
 import yaml
 
-from consul_cluster.operations.convert.trees import Tree, leaves, list_at, map_at
+from consul_cluster.operations.convert.trees import Tree, leaves, list_at, map_at, text_at
+
+MOST_BYTES = 16 << 20
+"""The size of all input."""
+
+# The deepest CustomResourceDefinitions have about 40 levels. Python's stack ends at about 300.
+_MOST_LEVELS = 100
 
 # A few nested aliases can stand for billions of values.
-_MOST_VALUES = 200_000
+_MOST_GROWTH = 100
 
 # PyYAML's tokens and nodes have no types.
 _YAML = cast("Any", yaml)
 
 _Edit = tuple[int, int, str]
+
+
+class TooLargeError(yaml.YAMLError):
+    """A document is beyond a limit. The message names the limit, and quotes nothing."""
 
 
 class _Loader(yaml.CSafeLoader):
@@ -34,17 +45,36 @@ class _Dumper(yaml.SafeDumper):
         super().increase_indent(flow, False)
 
 
+class _FastDumper(yaml.CSafeDumper):
+    """Writes the same values several times faster, but cannot indent lists. Neither does kubectl."""
+
+
 def _string(dumper: Any, text: str) -> Any:
     quoted = re.fullmatch(r"[yYnN]|true|false|[-+.\d][\d_.eEo+-]*|[-+]?0[xXoObB]\w+", text)
     return dumper.represent_scalar("tag:yaml.org,2002:str", text, "|" if "\n" in text else '"' if quoted else None)
 
 
 def _number(loader: Any, node: Any) -> Any:
-    """Return a number. For PyYAML, 22:22 is one in base 60; for Go, it is a string."""
-    return node.value if ":" in node.value else _YAML.SafeLoader.yaml_constructors[node.tag](loader, node)
+    """Return a number as Go reads it. For Go, 22:22 is not in base 60, and 1e999 is not infinite: both are strings."""
+    if re.fullmatch(_PREFIXED, node.value):
+        return int(node.value.replace("_", ""), 0)
+    number = None if ":" in node.value else _YAML.SafeLoader.yaml_constructors[node.tag](loader, node)
+    overflows = isinstance(number, float) and isinf(number) and "inf" not in node.value.lower()
+    return node.value if number is None or overflows else number
 
 
+# What Go reads as a boolean or a number, and PyYAML as a string: resolve.go in gopkg.in/yaml.v2.
+_PREFIXED = r"[-+]?0([xX]_*[0-9a-fA-F][0-9a-fA-F_]*|[oO]_*[0-7][0-7_]*|[bB]_*[01][01_]*)"
+_DECIMAL = r"[-+]?(\.[0-9]+|[0-9][0-9_]*(\.[0-9_]*)?)([eE][-+]?[0-9]+)?"
+for _tag, _form, _first in (
+    ("bool", "[yYnN]", "yYnN"),
+    ("int", _PREFIXED, "-+0"),
+    ("float", _DECIMAL, "-+.0123456789"),
+):
+    cast("Any", _Loader).add_implicit_resolver(f"tag:yaml.org,2002:{_tag}", re.compile(f"(?:{_form})$"), [*_first])
+_Loader.bool_values = _Loader.bool_values | {"y": True, "n": False}
 _Dumper.add_representer(str, _string)
+_FastDumper.add_representer(str, _string)
 for _tag in ("int", "float"):
     _Loader.add_constructor(f"tag:yaml.org,2002:{_tag}", _number)
 for _tag in ("timestamp", "value", "binary", "set", "omap", "pairs"):
@@ -53,29 +83,75 @@ for _tag in ("timestamp", "value", "binary", "set", "omap", "pairs"):
 
 def load(text: str) -> Any:
     """Return the value of one document, without shared parts. Raises YAMLError, whose message may have a secret."""
+    _check_size(text)
     try:
-        value = yaml.load(text, _Loader)  # noqa: S506 - it is a SafeLoader
-        if any(islice(leaves(value, in_lists=True), _MOST_VALUES, None)):
-            raise yaml.YAMLError
-        return _copied(value)
-    except (ValueError, LookupError, RecursionError):
+        return _copied(yaml.load(text, _Loader))  # noqa: S506 - it is a SafeLoader
+    except (ValueError, LookupError):
         raise yaml.YAMLError from None
 
 
+def load_json(text: str) -> Tree:
+    """Return the map in a text if it is JSON within the limits, which is much faster; or else an empty one."""
+    with suppress(ValueError, RecursionError):
+        value = map_at(json.loads(text))
+        # JSON can escape half of a character, which cannot be printed.
+        json.dumps(value, ensure_ascii=False).encode()
+        if all(len(keys) < _MOST_LEVELS for keys, _ in leaves(value, in_lists=True)):
+            return value
+    return {}
+
+
+def _check_size(text: str) -> None:
+    """Raise TooLargeError if a document is too deep or too large with its aliases expanded. This builds no value."""
+    most_characters, characters = min(_MOST_GROWTH * len(text), 2 * MOST_BYTES), 0
+    # The characters and the levels of each anchor.
+    anchors: dict[str | None, tuple[int, int]] = {}
+    # For each open map or list: its anchor, the characters in front of it, and the levels below it.
+    parents: list[list[Any]] = [[None, 0, 0]]
+    for event in _YAML.parse(text, _Loader):
+        levels = 0
+        if isinstance(event, _YAML.ScalarEvent):
+            anchors[event.anchor] = (len(event.value) + 1, 0)
+            characters += len(event.value) + 1
+        elif isinstance(event, _YAML.AliasEvent):
+            added, levels = anchors.get(event.anchor, (0, 0))
+            characters += added
+        elif isinstance(event, _YAML.CollectionStartEvent):
+            # An alias inside of its own anchor never ends.
+            anchors[event.anchor] = (0, _MOST_LEVELS)
+            parents.append([event.anchor, characters, 0])
+            characters += 1
+        elif isinstance(event, _YAML.CollectionEndEvent):
+            anchor, start, below = parents.pop()
+            levels = below + 1
+            anchors[anchor] = (characters - start, levels)
+        parents[-1][2] = max(parents[-1][2], levels)
+        if len(parents) - 1 + levels > _MOST_LEVELS:
+            raise TooLargeError(f"the document has more than {_MOST_LEVELS} levels: remove its deepest part")
+        if characters > most_characters:
+            limits = f"{_MOST_GROWTH} times as large, or larger than {2 * MOST_BYTES >> 20} MiB"
+            raise TooLargeError(f"its aliases make the document more than {limits}: use fewer of them")
+
+
 def _copied(value: Any) -> Any:
-    if map_at(value) or value == {}:
-        return {str(key): _copied(each) for key, each in map_at(value).items()}
-    return [*map(_copied, list_at(value))] or value
+    if isinstance(value, dict):
+        return {
+            key if isinstance(key, str) else text_at(key): _copied(each) for key, each in cast("Any", value).items()
+        }
+    return [*map(_copied, cast("list[Any]", value))] if isinstance(value, list) else value
 
 
-def dump(value: Tree, above: Sequence[str] = ()) -> str:
+def dump(value: Tree, above: Sequence[str] = (), *, indents_lists: bool = True) -> str:
     """Return a map as YAML, below comments."""
-    text = yaml.dump(_copied(value), Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=10_000)
+    dumper = _Dumper if indents_lists else _FastDumper
+    text = yaml.dump(_copied(value), Dumper=dumper, sort_keys=False, allow_unicode=True, width=10_000)
     return "".join(f"{comment}\n" for comment in above) + text.removesuffix("...\n" if text.endswith("\n...\n") else "")
 
 
 def comments(text: str) -> dict[int, str]:
     """Return the comments by the index of their line. A # in a string is none."""
+    if "#" not in text:
+        return {}
     blanked = [*text]
     for token in _YAML.scan(text, _Loader):
         start, end = token.start_mark.index, token.end_mark.index
@@ -115,7 +191,7 @@ def _edits(text: str, node: Any, old: Any, new: Any) -> Iterator[_Edit]:
     if old == new:
         return
     if node.flow_style:
-        line = yaml.dump(new, Dumper=_Dumper, sort_keys=False, default_flow_style=True, width=10_000)
+        line = yaml.dump(new, Dumper=_FastDumper, sort_keys=False, default_flow_style=True, width=10_000)
         yield node.start_mark.index, node.end_mark.index, line.strip()
     elif node.id == "sequence":
         for item in zip(node.value, old, new, strict=True):

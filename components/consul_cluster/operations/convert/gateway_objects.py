@@ -1,0 +1,52 @@
+"""The Gateways of the chart, and the objects that are attached to them."""
+
+from collections.abc import Iterator
+
+from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.inventory import Inventory
+from consul_cluster.operations.convert.trees import Tree, list_at, map_at, text_at
+
+GATEWAY_GROUP = "gateway.networking.k8s.io"
+
+
+def is_consul_gateway(document: Document, inventory: Inventory) -> bool:
+    """Return whether an object is a Gateway of the chart."""
+    name = text_at(document.data, "spec", "gatewayClassName")
+    found = inventory.find("GatewayClass", name)
+    return document.kind == "Gateway" and "consul" in (text_at(found.data, "spec", "controllerName") if found else name)
+
+
+def class_config(gateway: Document, inventory: Inventory) -> Document | None:
+    """Return the GatewayClassConfig of a Gateway, if the files have it and its class."""
+    found = inventory.find("GatewayClass", text_at(gateway.data, "spec", "gatewayClassName"))
+    return found and inventory.find("GatewayClassConfig", text_at(found.data, "spec", "parametersRef", "name"))
+
+
+def gateway_name(gateway: Document) -> str:
+    """Return a Gateway's key in the setting, which has at most 16 characters. The stack appends `-gateway`."""
+    return gateway.name.removesuffix("-gateway")[:16].rstrip("-")
+
+
+def referred(document: Document, reference: Tree, inventory: Inventory) -> Document | None:
+    """Return the object that a route's parent or a policy's target names, if the files have it."""
+    namespace = text_at(reference, "namespace") or document.namespace
+    return inventory.find(text_at(reference, "kind") or "Gateway", text_at(reference, "name"), namespace)
+
+
+Attached = dict[Document, dict[Document, list[Tree]]]
+"""For each object, the objects that refer to it, with their references."""
+
+
+def attached(inventory: Inventory, *keys: str) -> Attached:
+    """Return what refers to each object by these keys of its spec, such as `parentRefs`."""
+    found: Attached = {}
+    for document in inventory.objects:
+        for reference in _references(map_at(document.data, "spec"), keys):
+            if target := referred(document, reference, inventory):
+                found.setdefault(target, {}).setdefault(document, []).append(reference)
+    return found
+
+
+def _references(spec: Tree, keys: tuple[str, ...]) -> Iterator[Tree]:
+    for key in keys:
+        yield from filter(None, map(map_at, list_at(spec, key) or [spec.get(key)]))

@@ -1,0 +1,140 @@
+"""What an object still expects of the old cluster: the chart's keys, its pods, and its addresses.
+
+A note names the place, and never quotes a value: an address may be part of a secret.
+"""
+
+import re
+from base64 import b64decode
+from collections.abc import Collection, Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Self
+
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, target_ports
+from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
+from consul_cluster.operations.convert.outcomes import Note
+from consul_cluster.operations.convert.trees import Keys, Tree, flag_at, leaves, list_at, map_at, text_at
+
+# A JSON patch writes ~1 for a slash, and a parameter of Helm escapes the dots.
+_CHART_KEY = re.compile(r"(?:\b[a-z-]{1,20}\.)?consul\\*\.hashicorp\\*\.com(?:/|~1)[a-z][\w-]*")
+
+# Labels whose effect is converted. They stay, because the chart reads them while both clusters run.
+_APPLIED = {("Namespace", f"{CHART}transparent-proxy"), ("Service", f"{CHART}service-ignore")}
+
+# The first two labels of a host in a URL, in front of a port or of .svc, or in a key such as DB_HOST.
+_HOST = re.compile(
+    r"(?:(?<=://)|(?<=@)|(?<![\w.-])(?=[\w.-]{1,253}(?::\d|\.svc\b))|(?i:host|addr|address|service\.?name|externalName)"
+    r"""["']? *[=:] *["']?)([a-z][a-z\d-]*)(?:\.([a-z\d-]+))?(\.svc\b)?(?![\w-]|\.\w(?<!\.svc\.\w))"""
+)
+_CHART_SERVICE = re.compile(r"([a-z\d-]+-)?consul-(server(-\d+)?|ui|headless|(ingress|mesh)-gateway)|consul-consul-dns")
+
+_API = (
+    "Consul's API has another address, with TLS and ACLs: use the output clientAddress, the CA and a token, and add "
+    "the caller to clientNamespaces (docs/reference/outputs.md)"
+)
+_DNS = "pods do not resolve Consul's names by default: set clusterDns (docs/how-to/addons/dns.md), or call a Service"
+_MESH = "this name does not lead through the mesh: call the service by its Service, or as an upstream at 127.0.0.1"
+_CHART_NAMES = (
+    "it uses the chart's variables or virtual names: call a listed upstream at 127.0.0.1:PORT, and others by their "
+    "Service"
+)
+_GATEWAY = "it leads to the chart's gateway: use the Service consul-NAME-gateway in the cluster's namespace"
+
+
+@dataclass(frozen=True)
+class OldNames:
+    """The names by which callers reach the old cluster."""
+
+    domains: Collection[str]
+    services: Collection[tuple[str, str]]
+    gateways: Collection[tuple[str, str]]
+    in_mesh: Collection[str]
+    port_is_consuls: bool
+
+    @classmethod
+    def of(cls, inventory: Inventory, mesh: Mesh, old: Collection[Document], domains: Collection[str]) -> Self:
+        """Return the names. `old` has the old cluster's objects and Gateways, and `inventory` has the others."""
+        ports = {port for each in inventory.objects if each.is_service for port in target_ports(each)}
+        for container in (found for each in inventory.objects for found in containers_of(pod_of(each.data))):
+            ports |= {text_at(port, "containerPort") for port in list_at(container, "ports")}
+        return cls(
+            {"consul", "cluster.local", *filter(None, domains)},
+            {(each.namespace, each.name) for each in old if each.is_service},
+            {(each.namespace, each.name) for each in old if each.kind == "Gateway"},
+            mesh.by_name,
+            "8500" not in ports,
+        )
+
+
+def chart_keys(document: Document, data: Tree, inventory: Inventory, old: OldNames) -> Iterator[Note]:
+    """Yield a note for each key and each selector of the chart in `data`, which is the object as it is printed."""
+    text = (
+        "the stack does not read this key of the chart: write what it does as in docs/how-to/convert.md, or remove it"
+    )
+    if is_patch(data):
+        text = "a patch is not converted: pass the whole objects, as from kubectl kustomize FOLDER"
+    elif document.kind in ("HelmRelease", "HelmChart", "Application", "ApplicationSet"):
+        text = (
+            "another chart sets this key of Consul's: pass its objects, as from helm template, and copy their changes"
+        )
+    for keys, value in leaves(data, in_lists=True):
+        for key in _CHART_KEY.findall(" ".join((*keys, text_at(value)))):
+            if keys[:2] == ("metadata", "labels") and (document.kind, key) in _APPLIED:
+                yield Note(
+                    document.source, key, "it is applied to the pods in the files, and stays for the chart", False
+                )
+            elif "gateway.consul" in key:
+                yield Note(document.source, key, _GATEWAY)
+            elif not _keeps_chart_out(data, keys):
+                yield Note(document.source, key, text)
+        if keys[-2:-1] in (("selector",), ("matchLabels",)) and not pod_of(data):
+            label = (keys[-1], text_at(value))
+            of_servers = label == ("app", "consul") or (
+                document.is_service and label == ("app.kubernetes.io/name", "consul")
+            )
+            of_gateway = old.gateways and label == ("component", "api-gateway")
+            if (of_servers or of_gateway) and not inventory.selected(document.namespace, dict([label])):
+                advice = "it selects pods of the old cluster: use the stack's Services (docs/reference/outputs.md)"
+                yield Note(document.source, ".".join(keys[:-1]), advice if of_servers else _GATEWAY)
+
+
+def _keeps_chart_out(data: Tree, keys: Keys) -> bool:
+    """Return whether a key only keeps the chart's sidecar out of a converted pod."""
+    annotations = map_at(data, *keys[:-1])
+    return keys[-1] == CHART_INJECT and MESH in annotations and not flag_at(annotations, CHART_INJECT)
+
+
+def old_addresses(document: Document, old: OldNames) -> Iterator[Note]:
+    """Yield a note for each value with which a caller reaches the old cluster."""
+    domains = "|".join(map(re.escape, sorted(old.domains)))
+    kinds = "service|node|query|connect|ingress|virtual"
+    names = re.compile(rf"(?<![\w-])([\w-]*)\.({kinds})(?:\.(?!svc\.)[\w-]+){{0,6}}?\.(?:{domains})(?![\w-]|\.\w)")
+    for place, line in _lines(document):
+        found = [_CHART_NAMES] if re.search("_CONNECT_SERVICE_(HOST|PORT)", line) else []
+        for name, kind in names.findall(line):
+            found.append(_CHART_NAMES if kind == "virtual" else _MESH if name in old.in_mesh else _DNS)
+        for name, namespace, _ in _HOST.findall(line):
+            service = (namespace or document.namespace, name)
+            found += [_API] if service in old.services or _CHART_SERVICE.fullmatch(name) else []
+            found += [_GATEWAY] if service in old.gateways else []
+        plain_port = re.search(r"(:|port\W{1,4})8500\b", line, re.IGNORECASE)
+        if (plain_port and (old.port_is_consuls or "consul" in line.lower())) or re.search(
+            r"CONSUL_HTTP_ADDR *=(?!.*(consul-client|\$[({]?CONSUL))|HOST_IP\W?:850[12]\b", line
+        ):
+            found.append(_API)
+        yield from (Note(document.source, place, text) for text in found)
+
+
+def _lines(document: Document) -> Iterator[tuple[str, str]]:
+    """Yield the place of each value, and each of its lines as KEY=LINE. A variable's place is its name."""
+    texts = {keys: text_at(value) for keys, value in leaves(document.data, in_lists=True)}
+    for keys, text in texts.items():
+        variable = texts.get((*keys[:-1], "name"), "") if keys[-1:] == ("value",) else ""
+        if document.kind == "Secret" and keys[:1] == ("data",):
+            with suppress(ValueError):
+                text = b64decode(text).decode()
+        for line in text.splitlines():
+            if not line.lstrip().startswith("#"):
+                yield variable or ".".join(keys), f"{variable or '.'.join(keys[-2:])}={line}"
