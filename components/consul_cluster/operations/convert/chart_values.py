@@ -7,7 +7,7 @@ from typing import Any
 
 from consul_cluster.addons.helm_values import HELM_VALUES, counterpart
 from consul_cluster.operations.convert.chart_defaults import UNSET, is_default, is_switched_off, is_whole_chart
-from consul_cluster.operations.convert.copied_values import copied, in_form_of, ui_service  # noqa: F401
+from consul_cluster.operations.convert.copied_values import copied, ui_service
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.stack_config import Fallback
