@@ -2,6 +2,7 @@
 
 import json
 import re
+import socket
 import ssl
 import subprocess
 import time
@@ -42,6 +43,7 @@ def prepared(folder: Path, pod: dict[str, str], trusted: str = "") -> list[str |
     environment = {each["name"]: each.get("value", "") for each in register["env"]}
     environment |= {"SERVICE": "123", "POD_IP": "10.0.0.1", "PORT": "80", "PWD": str(folder), "MESH_LABEL": "true"}
     environment |= {"GRPC_PORT": str(free_ports(1)[0])} | pod
+    (folder / "pressure").write_text("0")
     jq = [*image_command("jq"), "--null-input"]
     config = {"data": {"datacenter": "dc1", "servers": "127.0.0.1", "ca.pem": trusted or ca("consul").pem}}
     inputs = json.dumps(config).encode()
@@ -236,3 +238,8 @@ def test_a_call_reaches_the_port_that_it_names(tmp_path):
         ):
             call = [toolchain.binary("socat"), "-u", address, "-"]
             assert int(subprocess.check_output(call, cwd=tmp_path, timeout=20)) == port
+        # These callers close their sending side at once. A race would drop most of them.
+        for _ in range(50):
+            with socket.create_connection(("127.0.1.2", second), timeout=20) as caller:
+                caller.shutdown(socket.SHUT_WR)
+                assert caller.recv(99) == b"%d\n" % second

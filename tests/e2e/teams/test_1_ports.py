@@ -31,6 +31,11 @@ def test_each_port_can_be_called_with_an_intention(stack, mesh):
             assert call(mesh, "thief", f"127.0.0.1:{port}").startswith(("curl: (52)", "curl: (56)"))
 
 
+def test_a_caller_that_closes_its_sending_side_gets_its_answer(mesh):
+    calls = r"for _ in $(seq 20); do printf 'GET / HTTP/1.0\r\n\r\n' | nc stock 9080; done"
+    assert mesh.run("deployment/till", "sh", "-c", calls).count("port 9080") == 20
+
+
 def test_with_http_as_the_protocol_other_callers_reach_the_first_port(stack, mesh):
     http = rules("http", {"Kind": "service-defaults", "Name": "stock", "Protocol": "http"})
     with running(mesh, http, site("plain", account="till", mesh="stock:9080")):

@@ -12,13 +12,28 @@ dynamic_resources:
       - envoy_grpc: { cluster_name: xds, retry_policy: { retry_back_off: { base_interval: $first_pause, max_interval: $longest_pause } } }
 # With Envoy's default of 100, it would refuse every HTTP listener: Consul's regular expressions for intentions are larger.
 layered_runtime: { layers: [{ name: base, static_layer: { re2.max_program_size.error_level: 1048576 } }] }
-# Without a limit, Envoy logs a warning. Its memory is the real limit.
+# For several_ports.jq.
+bootstrap_extensions:
+  - name: envoy.bootstrap.internal_listener
+    typed_config: { "@type": type.googleapis.com/envoy.extensions.bootstrap.internal_listener.v3.InternalListener }
 overload_manager:
   resource_monitors:
+    # Without a limit, Envoy logs a warning. Its memory is the real limit.
     - name: envoy.resource_monitors.global_downstream_max_connections
       typed_config:
         "@type": type.googleapis.com/envoy.extensions.resource_monitors.downstream_connections.v3.DownstreamConnectionsConfig
         max_active_downstream_connections: 1000000
+    # While idle_connections.sh has 1 in this file, Envoy closes its idle HTTP connections.
+    - name: pressure
+      typed_config:
+        "@type": type.googleapis.com/envoy.extensions.resource_monitors.injected_resource.v3.InjectedResourceConfig
+        filename: "@PWD@/pressure"
+  actions:
+    - name: envoy.overload_actions.reduce_timeouts
+      triggers: [{ name: pressure, threshold: { value: 1 } }]
+      typed_config:
+        "@type": type.googleapis.com/envoy.config.overload.v3.ScaleTimersOverloadActionConfig
+        timer_scale_factors: [{ timer: HTTP_DOWNSTREAM_CONNECTION_IDLE, min_timeout: 1s }]
 # The labels by which Consul's UI asks Prometheus. Envoy cuts the first group out of a metric's name.
 stats_config:
   stats_tags:

@@ -21,11 +21,18 @@ def outbound_port: "to-\(.name)-\(.port)" as $name | {
     clusters: [{pipe: {path: .socket}} | cluster_at($name) | with_proxy_header]
 };
 
+# A listener filter drops a connection whose caller has already closed its sending side. This listener and its cluster have
+# buffers of one byte, so they pass on the first data before they read the end. The listener `ports` is in the same thread.
+def relay: {per_connection_buffer_limit_bytes: 1} as $limit | {
+    listeners: [{name: "relay", address: {pipe: {path: .socket}}, filter_chains: [chain_to("ports")]} + $limit],
+    clusters: [{envoy_internal_address: {server_listener_name: "ports"}} | cluster_at("ports") + $limit]
+};
+
 # The listener that passes a call to the port in its header, or else to the first port. Without a header, it waits for the first byte.
 def inbound_ports: (.ports | map(.number)) as $numbers | {
     listeners: [{
         name: "ports",
-        address: {pipe: {path: .socket}},
+        internal_listener: {},
         listener_filters: [{name: "proxy", typed_config: ({allow_requests_without_proxy_protocol: true, disallowed_versions: ["V1"]}
             | typed("extensions.filters.listener.proxy_protocol.v3.ProxyProtocol"))}],
         listener_filters_timeout: "2s",
@@ -36,4 +43,4 @@ def inbound_ports: (.ports | map(.number)) as $numbers | {
     clusters: [$numbers[] as $port | {socket_address: {address: "127.0.0.1", port_value: $port}} | cluster_at("port-\($port)")]
 };
 
-def several_ports: (select(.socket) | inbound_ports), (.upstreams[] | select(.socket) | outbound_port);
+def several_ports: (select(.socket) | relay, inbound_ports), (.upstreams[] | select(.socket) | outbound_port);
