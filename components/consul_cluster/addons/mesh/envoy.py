@@ -61,7 +61,7 @@ _LONGEST_PAUSE_SECONDS = 10
 # How long Envoy holds back the first answer of a server, which may be incomplete: README.md beside this file.
 _HOLD_SECONDS = 1
 
-# A new certificate or intention replaces a listener. Its HTTP connections end after their request, others after this.
+# A new certificate or intention replaces a listener. Its connections end after an HTTP request, or else after this.
 _LISTENER_DRAIN_SECONDS = 3600
 
 _WITHOUT_LIMIT = 1_000_000

@@ -7,6 +7,7 @@
 set -u
 . library.sh
 . ../../catalog/sidecar.sh
+. ./idle_connections.sh
 
 annotations=$1 definition=$2 envoy_files=$3 bootstrap=$4
 longest_pause=30
@@ -116,6 +117,8 @@ main() {
     : >ids
     grep -qsF "\"$POD_IP\"" envoy.yaml || rm -f envoy.yaml
     touch header config
+    set_pressure 0
+    if [ "${PORT-}" ] || [ "${GATEWAY_KIND-}" = terminating-gateway ]; then follow_intentions & fi
     while :; do
         if config_is_due "$config_seconds" || [ ! -s config ]; then read_config; fi
         [ ! -s config ] || take_step

@@ -1,0 +1,40 @@
+# The part of join.sh that makes Envoy close its idle HTTP connections when the intentions are narrowed:
+# mesh/README.md, Narrowed intentions.
+
+# Print a line for each grant of the HTTP listeners on standard input. An intention for one more caller only adds lines.
+grants() {
+    jq --compact-output --sort-keys '.configs[]?.active_state.listener.filter_chains[]? | .filter_chain_match as $chain
+        | .filters[].typed_config.http_filters[]? | select(.name | test("rbac|jwt")) | .typed_config
+        | if .rules == null or .rules.action == "DENY" then {$chain, whole: .}
+          else .rules.policies[]? | {$chain, who: (.principals[] | .or_ids.ids[]? // .), what: .permissions[]} end'
+}
+
+# The listeners of a pod and of the terminating gateway that apply intentions. Envoy leaves out the private keys.
+inbound_listeners() {
+    curl --silent --fail --max-time 5 --noproxy '*' --unix-socket admin.sock \
+        'http://envoy/config_dump?resource=dynamic_listeners&name_regex=(public_listener|default):.*'
+}
+
+# `set_pressure 0|1`: envoy.yaml has the effect. Envoy notices a file that is moved.
+set_pressure() { echo "$1" >pressure.next && mv pressure.next pressure; }
+
+# `apply_grants LISTENERS`: the file `grants` changes last, so a sidecar that restarts in between repeats this.
+apply_grants() {
+    printf %s "$1" | grants >grants.next || return
+    if jq --null-input --exit-status --slurpfile old grants --slurpfile new grants.next '$old - $new != []' >/dev/null; then
+        echo "The intentions are narrowed: Envoy closes its idle HTTP connections"
+        set_pressure 1 && sleep 3 && set_pressure 0
+    fi
+    mv grants.next grants
+}
+
+# Ask more often until Envoy has its first listener, so that its first grants are known.
+follow_intentions() {
+    local listeners applied=''
+    touch grants
+    while :; do
+        listeners=$(inbound_listeners) || listeners=$applied
+        [ "$listeners" = "$applied" ] || { apply_grants "$listeners" && applied=$listeners; }
+        case $applied in *active_state*) sleep 4 ;; *) sleep 1 ;; esac
+    done
+}
