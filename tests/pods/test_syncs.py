@@ -182,6 +182,12 @@ def test_the_mesh_follows_its_pods_and_their_cluster_ips(agent, kubernetes, name
         assert len(agent.api.get("catalog/service/web").json()) == 2
         found = kubernetes.api.get(f"/api/v1/namespaces/{namespace}/services/web").json()
         wait_for("cluster IP", lambda: cluster_ips() == [found["spec"]["clusterIP"]])
+        sticky = service_of("web")
+        sticky["spec"]["sessionAffinity"] = "ClientIP"
+        agent.api.put("config", json=allowing("web", "web")).raise_for_status()
+        kubernetes.apply(namespace, sticky)
+        events = f"/api/v1/namespaces/{namespace}/events?fieldSelector=involvedObject.uid={found['metadata']['uid']}"
+        wait_for("warning", lambda: "Despite sessionAffinity = ClientIP" in kubernetes.api.get(events).text, 30)
         wait_for("end of the dead pod", lambda: len(agent.api.get("catalog/service/web").json()) == 1)
 
 

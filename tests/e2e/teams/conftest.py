@@ -13,7 +13,14 @@ SETTINGS = {
     "meshNamespaces": NAMESPACES,
     "registerPods": True,
     "teamRules": True,
-    "serviceLogins": ["mesh/db", "mesh/web", "mesh/stock", "books/back", "books/either"],
+    "serviceLogins": [
+        "mesh/db",
+        "mesh/web",
+        "mesh/stock",
+        "books/back",
+        "books/either",
+        *(f"books/{each}" for each in ("api", "api-preview", "stable", "canary")),
+    ],
     "intentions": {"stock": ["till"], "back": ["front"], "store": ["caller"], "http-store": ["caller"]},
 }
 

@@ -29,6 +29,7 @@ from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
 from consul_cluster.addons.monitoring.alert_rule import alert_rule
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
+from consul_cluster.addons.syncs.program.teams.checks import ignored_options
 from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
@@ -136,9 +137,13 @@ def _left_namespaces(settings: Settings, update: Update) -> Iterator[str]:
 
 
 def _ignored_keys(settings: Settings) -> Iterator[str]:
-    """Yield a warning for each key of proxy-defaults that has no effect."""
+    """Yield a warning for each key of a config entry that has no effect."""
     for key in (key for key in IGNORED_KEYS if key in settings.proxy_config):
         yield f"{PROJECT}:configEntries: the stack's Envoys ignore {key} in proxy-defaults. {IGNORED_KEYS[key]}"
+    for entry in settings.config_entries:
+        named = "an entry" if "configEntries" in settings.secrets else f"{entry['Kind']}/{entry['Name']}"
+        for problem in ignored_options({**entry}):
+            yield f"{PROJECT}:configEntries: for the stack's Envoys, in {named}, {problem}"
 
 
 def _refusal_alert(naming: Naming, settings: Settings) -> dict[str, Any]:

@@ -10,6 +10,7 @@ from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
 from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
 from consul_cluster.addons.syncs.program.mesh.sync import Config
 from consul_cluster.addons.syncs.sync_pods import (
+    EVENTS_RULE,
     NEW_PODS_FIRST,
     SERVICES_RULE,
     SLICES_RULE,
@@ -51,4 +52,13 @@ def mesh_sync_program(naming: Naming, settings: Settings) -> SyncProgram:
         stack_mark=MARK,
     )
     rules = [SLICES_RULE, SERVICES_RULE]
-    return SyncProgram(MESH_SYNC, "mesh", config, rules, NEW_PODS_FIRST, environment=token_generation(settings))
+    return SyncProgram(
+        MESH_SYNC,
+        "mesh",
+        config,
+        rules,
+        NEW_PODS_FIRST,
+        [EVENTS_RULE],
+        settings.mesh_namespaces,
+        token_generation(settings),
+    )

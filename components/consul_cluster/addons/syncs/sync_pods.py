@@ -28,6 +28,7 @@ from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces, 
 from consul_cluster.phases import HealthyCore
 
 SERVICES_RULE = {"api_groups": [""], "resources": ["services"], "verbs": ["list", "watch"]}
+EVENTS_RULE = {"api_groups": [""], "resources": ["events"], "verbs": ["create", "update"]}
 SLICES_RULE = {"api_groups": ["discovery.k8s.io"], "resources": ["endpointslices"], "verbs": ["list", "watch"]}
 
 NEW_PODS_FIRST = {"max_surge": "100%", "max_unavailable": 0}
@@ -43,7 +44,7 @@ _WORKING_DIR = "/consul/sync"
 class SyncProgram:
     """What the pods run: a package below program/, with its `Config`.
 
-    They have the token of `role`, and the permissions `rules` in `namespaces`, or in all.
+    They have the token of `role`, the permissions `rules` in all namespaces, and `local_rules` in `namespaces`.
     """
 
     role: str
@@ -51,6 +52,7 @@ class SyncProgram:
     config: Any
     rules: Sequence[Any]
     rolling_update: Mapping[str, int | str]
+    local_rules: Sequence[Any] = ()
     namespaces: Sequence[str] = ()
     environment: Mapping[str, str] = field(default_factory=dict[str, str])
 
@@ -79,9 +81,8 @@ def token_generation(settings: Settings) -> dict[str, str]:
 def create_sync_pods(program: SyncProgram, cluster: AddOnCluster, core: HealthyCore) -> Deployment:
     """Create the Deployment with its program, its permissions and its PodDisruptionBudget."""
     name, settings, opts = cluster.naming.of(program.role), cluster.settings, core.steps.next()
-    if program.namespaces:
-        grant_in_namespaces(cluster, name, program.namespaces, program.rules, opts)
-    elif program.rules:
+    grant_in_namespaces(cluster, name, program.namespaces, program.local_rules, opts)
+    if program.rules:
         # One watch covers all namespaces, and some of them may not exist yet.
         grant_in_all_namespaces(cluster, name, program.role, program.rules, opts)
     labels = cluster.naming.workload_labels(name)
@@ -95,7 +96,7 @@ def create_sync_pods(program: SyncProgram, cluster: AddOnCluster, core: HealthyC
     spread = {**node_spread(labels, required=True), "match_label_keys": ["pod-template-hash"]}
     spec = {
         **pod_spec(settings, name, [_container(name, program, cluster, core)], volumes),
-        "automount_service_account_token": bool(program.rules),
+        "automount_service_account_token": bool(program.rules or program.local_rules),
         "topology_spread_constraints": [spread],
         # kube-score asks for an anti-affinity as well.
         "affinity": prefer_apart(labels),

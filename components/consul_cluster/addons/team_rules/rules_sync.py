@@ -1,16 +1,13 @@
 """The pods that copy the teams' config entries from ConfigMaps to Consul: README.md beside this file."""
 
 from consul_cluster.addons.syncs.program.teams.sync import Config
-from consul_cluster.addons.syncs.sync_pods import NEW_PODS_FIRST, SyncProgram, token_generation
+from consul_cluster.addons.syncs.sync_pods import EVENTS_RULE, NEW_PODS_FIRST, SyncProgram, token_generation
 from consul_cluster.addons.team_rules.names import RULES_SYNC
 from consul_cluster.addons.team_rules.team_services import RULES_SELECTOR, TEAM_KINDS, TEAM_MARK, team_logins
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import MARK
 
-_PERMISSIONS = [
-    {"api_groups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]},
-    {"api_groups": [""], "resources": ["events"], "verbs": ["create", "update"]},
-]
+_PERMISSIONS = [{"api_groups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]}, EVENTS_RULE]
 
 
 def rules_sync_program(settings: Settings) -> SyncProgram:
@@ -24,5 +21,12 @@ def rules_sync_program(settings: Settings) -> SyncProgram:
         stack_mark=MARK["managed-by"],
     )
     return SyncProgram(
-        RULES_SYNC, "teams", config, _PERMISSIONS, NEW_PODS_FIRST, settings.mesh_namespaces, token_generation(settings)
+        RULES_SYNC,
+        "teams",
+        config,
+        [],
+        NEW_PODS_FIRST,
+        _PERMISSIONS,
+        settings.mesh_namespaces,
+        token_generation(settings),
     )

@@ -29,6 +29,8 @@ def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if name == facts.service:
         remedy = f"Add {name}:PORT to the annotation {MESH}, and call 127.0.0.1:PORT"
         return "a transparent proxy does not lead to the pod's own service", remedy
+    if facts.route and facts.route.is_virtual:
+        return f"Envoy sends calls for the virtual IP to {name}", ""
     if not upstream.cluster_ips and not upstream.proxies and [each["Service"] for each in upstream.targets] == [name]:
         remedy = f"Check the name: it is that of the pods' ServiceAccount. Run this command for a pod of {name}"
         return f"{name} has no healthy instance in the mesh", remedy

@@ -6,14 +6,16 @@ from typing import Annotated
 
 import typer
 
-from consul_cluster.operations.explain.facts import gather
+from consul_cluster.operations.explain.call_paths import addresses_of, is_transparent
+from consul_cluster.operations.explain.facts import Facts, Json, gather, read_pod
 from consul_cluster.operations.explain.findings import as_lines, findings, up_to_failure
 from consul_cluster.operations.explain.gateway_steps import gateway_steps
 from consul_cluster.operations.explain.rule_steps import rule_steps
 from consul_cluster.operations.explain.service_steps import service_steps
+from consul_cluster.operations.explain.transparent_calls import host_route, judged, mesh_state
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.recorded_clusters import cluster_of
-from consul_cluster.operations.server import server_of
+from consul_cluster.operations.server import Server, server_of
 from consul_cluster.operations.terminal import errors_presented
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
@@ -34,7 +36,9 @@ def explain(
     upstream: Annotated[
         str | None,
         typer.Argument(
-            help="A service that the pod calls, optionally with :PORT.", metavar="[UPSTREAM]", show_default=False
+            help="A service or a Service that the pod calls, optionally with :PORT.",
+            metavar="[UPSTREAM]",
+            show_default=False,
         ),
     ] = None,
     component: Component = None,
@@ -63,17 +67,30 @@ def explain(
     with errors_presented():
         cluster = cluster_of(stack, component, namespace)
         server = replace(server_of(stack, cluster), timeout_seconds=_TIMEOUT_SECONDS)
-        service = called[1] if called else None
         if not place:
-            found = up_to_failure(gateway_steps(server, cluster, pod.strip().removesuffix("_gateway"), service))
+            found = up_to_failure(
+                gateway_steps(server, cluster, pod.strip().removesuffix("_gateway"), called[1] if called else None)
+            )
         elif place["service"]:
             found = up_to_failure(service_steps(server, cluster.settings, place[1], place["name"]))
         elif place["rules"]:
             found = up_to_failure(rule_steps(server, cluster.settings, place[1], place["name"]))
         else:
-            facts = gather(server, cluster.settings, place[1], place["name"], service)
-            port = re.search(r":([0-9]{1,5})\b", upstream or "")
-            found = findings(replace(facts, called_port=int(port[1]) if port else None))
+            found = findings(_facts(server, cluster.settings, read_pod(server, place[1], place["name"]), called))
     print(*as_lines(found), sep="\n")
     if found[-1].remedy:
         raise typer.Exit(3)
+
+
+def _facts(server: Server, settings: Json, pod: Json, called: re.Match[str] | None) -> Facts:
+    """Return the facts about a pod and its call. A transparent proxy may lead to a service with another name."""
+    if not called:
+        return gather(server, settings, pod, None)
+    number, namespace = re.search(r":([0-9]{1,5})\b", called[0]), pod["metadata"]["namespace"]
+    port = int(number[1]) if number else None
+    if not is_transparent(pod) or addresses_of(pod, called[1]) or namespace not in settings.get("meshNamespaces", ()):
+        return replace(gather(server, settings, pod, called[1]), called_port=port)
+    host = re.split("[:/]", called[0])[0].removesuffix(".")
+    route = judged(server, host_route(mesh_state(server, settings), namespace, host, port))
+    facts = gather(server, settings, pod, route.service or None)
+    return replace(facts, route=route, called_port=route.port)

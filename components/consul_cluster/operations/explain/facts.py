@@ -4,7 +4,7 @@ import json
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 from consul_cluster.addons.catalog.names import RUN_DIR, container_name
@@ -12,6 +12,7 @@ from consul_cluster.addons.config_entries.names import INTENTIONS, PROXY_DEFAULT
 from consul_cluster.addons.gateways.gateway_warnings import wrong_host
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
 from consul_cluster.addons.mesh.names import ENVOY, OPEN_PORT_NAMES
+from consul_cluster.addons.syncs.program.teams.checks import ignored_options
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK, sole_owners
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
@@ -20,6 +21,20 @@ from consul_cluster.operations.terminal import OperationError, run
 Json = Mapping[str, Any]
 
 _CURL_ENVOY = ("curl", "--silent", "--fail", "--max-time", "10", "--unix-socket", f"{RUN_DIR}/admin.sock")
+
+
+class Route(NamedTuple):
+    """Where a transparent proxy sends the calls for a host. It has failed if there is a `remedy`.
+
+    `service` is empty if they pass Envoy unchanged. `port` is the called one, unless it is a Service's.
+    `is_virtual` says that the calls need no Service.
+    """
+
+    service: str
+    text: str
+    remedy: str = ""
+    port: int | None = None
+    is_virtual: bool = False
 
 
 @dataclass(frozen=True)
@@ -31,7 +46,8 @@ class Upstream:
     `envoy_clusters` is what the pod's Envoy knows; None if it does not answer. `namespaces` are those of its instances.
     `host_problem` says why the terminating gateway may send it a wrong Host, and what to do. `own_intention` is that
     for `name` itself. `ports` and `open_ports` are those of one instance in the mesh. `teams` has the namespace of each
-    service whose intentions the stack leaves to a team.
+    service whose intentions the stack leaves to a team. `ignored` has the options of its service-defaults without
+    an effect.
     """
 
     name: str
@@ -47,6 +63,7 @@ class Upstream:
     ports: Sequence[int] = ()
     open_ports: Sequence[int] = ()
     teams: Mapping[str, str] = field(default_factory=dict[str, str])
+    ignored: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -57,7 +74,7 @@ class Facts:
     and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
     /v1/health/service for the pod: more than one while it moves to another client. `namespaces` are those of all
     instances of its service. `called_port` is the upstream's port, if the question names one.
-    `rejections` counts the updates that Envoy has rejected.
+    `rejections` counts the updates that Envoy has rejected. `route` is set if the call passes a transparent proxy.
     """
 
     settings: Json
@@ -71,12 +88,19 @@ class Facts:
     namespaces: Collection[str] = ()
     called_port: int | None = None
     rejections: int = 0
+    route: Route | None = None
 
 
-def gather(server: Server, settings: Json, namespace: str, name: str, upstream: str | None) -> Facts:
-    """Return the facts about a pod. Raises OperationError if there is no such pod, or if Consul does not answer."""
+def read_pod(server: Server, namespace: str, name: str) -> Json:
+    """Return a pod. Raises OperationError if there is none."""
     if not (pod := read_object(server, namespace, "pod", name)):
         raise OperationError(f"There is no pod {namespace}/{name}. List the pods: kubectl -n {namespace} get pods")
+    return pod
+
+
+def gather(server: Server, settings: Json, pod: Json, upstream: str | None) -> Facts:
+    """Return the facts about a pod. Raises OperationError if Consul does not answer."""
+    namespace, name = pod["metadata"]["namespace"], pod["metadata"]["name"]
     sidecar = container_name(server.naming)
     log = ""
     # This fails if the container has not started.
@@ -142,6 +166,7 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
     if (link := settings.get("terminatingGateway", {}).get(name)) is not None:
         addresses = settings.get("externalServices", {}).get(name, ())
         problem = wrong_host(name, addresses, live_entries(server), tls=bool(link.get("caSecret")))
+    defaults = server.call("config/service-defaults?stale")
     meshed = next((each["Service"] for each in instances if "mesh-sync" in (each["Node"]["Meta"] or ())), None)
     return Upstream(
         name,
@@ -155,8 +180,9 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
         own_intention=intentions[name] if name in intentions else _intention(server, source, name),
         cluster_ips=chain.get("ManualVirtualIPs") or (),
         ports=_ports(meshed) if meshed else (),
-        open_ports=_open_ports(server, meshed["Meta"]) if meshed else (),
+        open_ports=open_ports(server, *map(meshed["Meta"].get, ("k8s-namespace", "pod-name"))) if meshed else (),
         teams=_teams(server, settings) if settings.get("teamRules") else {},
+        ignored=[problem for each in defaults if each["Name"] == name for problem in ignored_options(each)],
     )
 
 
@@ -175,9 +201,9 @@ def _ports(instance: Json) -> list[int]:
     return [*dict.fromkeys([instance["Port"], *named])]
 
 
-def _open_ports(server: Server, meta: Json) -> list[int]:
-    """Return the open ports of an instance's pod; none if it cannot be read."""
-    get = ["kubectl", f"--namespace={meta.get('k8s-namespace')}", "get", f"pod/{meta.get('pod-name')}", "--output=json"]
+def open_ports(server: Server, namespace: str, pod: str) -> list[int]:
+    """Return the open ports of a pod; none if it cannot be read."""
+    get = ["kubectl", f"--namespace={namespace}", "get", f"pod/{pod}", "--output=json"]
     with suppress(OperationError):
         containers = json.loads(run(get, timeout_seconds=server.timeout_seconds))["spec"]["containers"]
         ports = (port for container in containers for port in container.get("ports", ()))

@@ -71,7 +71,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
     yield Finding("sidecar", *_sidecar(facts))
     yield Finding("login", *_login(facts))
     checked = Finding("check", *_check(facts))
-    if checked.remedy and facts.upstream and facts.entries and not _envoy_waits(facts.pod):
+    if checked.remedy and (facts.upstream or facts.route) and facts.entries and not _envoy_waits(facts.pod):
         checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
     yield checked
     if upstream := facts.upstream:
@@ -88,6 +88,11 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         else:
             yield Finding("upstream", *_outside_mesh(facts, upstream))
         yield from destination_steps(upstream, facts.settings)
+    if (route := facts.route) and route.text:
+        yield Finding("service", route.text, route.remedy)
+    if facts.upstream and facts.upstream.ignored:
+        text, _, remedy = facts.upstream.ignored[0].partition(". ")
+        yield Finding("rule", f"in service-defaults/{facts.upstream.name}, {text}", remedy)
     yield from name_step(facts.service, facts.namespaces, facts.settings)
 
 
@@ -290,6 +295,8 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     address = " or ".join(addresses_of(facts.pod, upstream.name))
     if not address and is_transparent(facts.pod):
         return transparent_step(facts, upstream)
+    if facts.route:
+        return f"the pod lists {upstream.name}, so its transparent proxy does not lead there", f"Call {address}"
     if not address:
         return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(facts, upstream)
     aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}

@@ -1,13 +1,17 @@
-"""The steps from a Service's annotation to its instances in the catalog."""
+"""The steps from a Service's annotation to its instances in the catalog, and where its transparent calls go."""
 
 from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
 from consul_cluster.addons.catalog.names import PROBLEMS_FILE, SYNC
 from consul_cluster.addons.catalog.service_rules import SERVICE
+from consul_cluster.addons.syncs.program.kubernetes import Name
+from consul_cluster.addons.syncs.program.mesh.cluster_ips import destinations
+from consul_cluster.addons.syncs.program.mesh.differences import is_called
 from consul_cluster.addons.syncs.program.services.annotations import asks_for_registration
 from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding, name_step
+from consul_cluster.operations.explain.transparent_calls import judged, mesh_state, service_route
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
@@ -17,6 +21,10 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
     """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such Service."""
     if not (found := read_object(server, namespace, "service", name)):
         raise OperationError(f"There is no Service {namespace}/{name}. List them: kubectl -n {namespace} get services")
+    in_mesh = namespace in settings.get("meshNamespaces", ()) and _mesh_step(server, settings, Name(namespace, name))
+    if in_mesh and not asks_for_registration({**found}):
+        yield in_mesh
+        return
     yield Finding("annotation", *_annotation(found))
     yield Finding("sync", *_sync(server, settings, namespace, name))
     own = quote(f'ServiceID matches "^{namespace}[.]{name}[.]"')
@@ -24,6 +32,17 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
     yield Finding("instances", *_instances(checks, namespace, name))
     service = checks[0]["ServiceName"]
     yield from name_step(service, namespaces_of(server, service), settings)
+    if in_mesh:
+        yield in_mesh
+
+
+def _mesh_step(server: Server, settings: Json, name: Name) -> Finding | None:
+    """Return what happens to transparent calls; None if no pod may make one, as for the Service's Event."""
+    state = mesh_state(server, settings)
+    if name not in state.services or not is_called(name, destinations(state).get(name, ""), state):
+        return None
+    route = judged(server, service_route(state, name))
+    return Finding("mesh", route.text, route.remedy)
 
 
 def service_problems(server: Server) -> dict[str, str]:

@@ -5,42 +5,19 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.addons.syncs.program.kubernetes import Name
-from consul_cluster.addons.syncs.program.mesh.cluster_ips import (
-    Assignment,
-    Entry,
-    Proxy,
-    Slice,
-    assignments,
-    fingerprint,
-    read_cluster_ip,
-    read_proxy,
-    read_slice,
-)
+from consul_cluster.addons.syncs.program.mesh.cluster_ips import Assignment, assignments, destinations, fingerprint
+from consul_cluster.addons.syncs.program.mesh.mesh_state import MeshState, Proxy, Service, Slice
 from consul_cluster.addons.syncs.program.mesh.pods import PodKey
+from tests.support.mesh_states import address_of, allow, entry, meshed, service, state_of
 
-SPLITTER = Entry("service-splitter", "api", 1)
+SPLITTER = entry("splitter", "api")
+PODS = [meshed("one", age=1), meshed("two")]
 
 
-def assigned(selected, meshed="shop/one shop/two", entry=None, unready="", port=80, address="10.0.0.1"):
-    """Return the addresses of each service. A pod has the name of its service."""
-    proxies = [
-        {
-            "Proxy": {"DestinationServiceName": pod, "LocalServicePort": 80},
-            "Meta": {"k8s-namespace": at, "pod-name": pod},
-            "CreateIndex": 2,
-        }
-        for at, pod in (each.split("/") for each in meshed.split())
-    ]
-    metadata = {"namespace": "shop", "name": "api", "labels": {"kubernetes.io/service-name": "api"}}
-    endpoints = [{"targetRef": {"name": pod}, "conditions": {"ready": pod != unready}} for pod in selected.split()]
-    api, found = Name("shop", "api"), {"metadata": metadata, "ports": [{"port": port}], "endpoints": endpoints or None}
-    made = assignments(
-        [read_proxy("node", each) for each in proxies],
-        [entry] if entry else [],
-        {api: read_cluster_ip({"spec": {"clusterIP": address}})},
-        {api: read_slice(found)},
-    )
-    return {name: [*each.addresses] for name, each in made.items()}
+def assigned(selected, pods=PODS, entries=(), **spec):
+    """Return the addresses of each service."""
+    state = state_of([service(selected, **spec)], pods, entries)
+    return {name: [*each.addresses] for name, each in assignments(state, destinations(state)).items()}
 
 
 def test_a_service_without_a_cluster_ip_loses_its_addresses():
@@ -48,24 +25,37 @@ def test_a_service_without_a_cluster_ip_loses_its_addresses():
 
 
 @pytest.mark.parametrize(
-    ("selected", "options", "service"),
+    ("selected", "options", "destination"),
     [
         ("one", {"unready": "one"}, "one"),
         ("one outside", {}, "one"),
         ("one outside", {"unready": "one"}, ""),
-        ("one", {"port": 9090}, ""),
-        ("one", {"address": "None"}, ""),
-        ("one", {"meshed": "bank/one"}, ""),
-        ("one two", {}, ""),
-        ("api two", {"meshed": "shop/api shop/two"}, "api"),
-        ("one two", {"entry": SPLITTER}, "api"),
-        ("", {"entry": SPLITTER}, "api"),
-        ("", {"entry": SPLITTER, "meshed": "bank/api"}, ""),
-        ("outside", {"entry": SPLITTER}, ""),
+        ("one", {"ports": {80: 9090}}, ""),
+        ("one", {"clusterIP": "None"}, ""),
+        ("one", {"pods": [meshed("one", namespace="bank")]}, ""),
+        (address_of("two"), {}, "two"),
+        ("api two", {"pods": [meshed("api"), *PODS]}, "api"),
+        ("api two", {"pods": [meshed("api"), *PODS], "unready": "api"}, "two"),
+        ("one two", {"entries": [SPLITTER]}, "api"),
+        ("", {"entries": [SPLITTER]}, "api"),
+        ("", {"entries": [SPLITTER], "pods": [meshed("api", namespace="bank")]}, ""),
+        ("outside", {"entries": [SPLITTER]}, ""),
+        # Of several services: one that is ready, that callers may call, that has most pods, and that is oldest.
+        ("one two", {"unready": "one"}, "two"),
+        ("one two", {"pods": [*PODS, meshed("web", Mode="transparent")], "entries": [allow("two", "web")]}, "two"),
+        ("one two more", {"pods": [*PODS, meshed("more", "two")]}, "two"),
+        ("one two", {}, "one"),
     ],
 )
-def test_the_service_of_a_cluster_ip(selected, options, service):
-    assert [name for name, addresses in assigned(selected, **options).items() if addresses] == service.split()
+def test_the_service_of_a_cluster_ip(selected, options, destination):
+    assert [name for name, addresses in assigned(selected, **options).items() if addresses] == destination.split()
+
+
+def test_a_udp_port_and_the_wildcard_get_no_address():
+    made = service("one")
+    made[1]["ports"][0]["protocol"] = "UDP"
+    state = state_of([made], PODS[:1], [allow("*", "web")])
+    assert assignments(state, destinations(state)) == {"one": Assignment(98, ())}
 
 
 def test_the_hash_is_that_of_earlier_releases():
@@ -80,20 +70,21 @@ def test_the_hash_is_that_of_earlier_releases():
     )
 
 
-PODS = st.sampled_from(["a", "b", "c"])
-PROXIES = st.builds(Proxy, st.just(PodKey("n", "shop")), PODS, PODS, st.sampled_from([80, 81]), st.integers(1, 9))
-SLICES = st.lists(st.lists(st.tuples(PODS, st.booleans()), max_size=2), max_size=12)
+NAMES = st.sampled_from(["a", "b", "c"])
+PROXIES = st.builds(Proxy, st.just(PodKey("n", "shop")), NAMES, NAMES, st.sampled_from([80, 81]), st.integers(1, 9))
+SLICES = st.lists(st.lists(st.tuples(NAMES, st.booleans()), max_size=2), max_size=12)
 
 
 @settings(derandomize=True)
 @given(st.lists(PROXIES, unique_by=lambda each: each.pod), SLICES)
 def test_an_address_leads_to_one_service_whose_pod_the_service_selects(proxies, selected):
-    slices = {Name("shop", f"s{at}"): Slice(f"s{at}", frozenset([80]), (*each,)) for at, each in enumerate(selected)}
-    made = assignments(proxies, [], {name: name.name for name in slices}, slices)
+    slices = {Name("shop", f"s{at}"): Slice(f"s{at}", {"": 80}, (*each,)) for at, each in enumerate(selected)}
+    state = MeshState(proxies, [], {name: Service("", (name.name,), {"": 80}, {}) for name in slices}, slices)
+    made = assignments(state, destinations(state))
     addresses = [address for each in made.values() for address in each.addresses]
     assert len(addresses) == len({*addresses})
     assert made.keys() == {each.service for each in proxies}
-    for service, each in made.items():
+    for name, each in made.items():
         assert len(each.addresses) <= 8
-        own = {proxy.pod for proxy in proxies if (proxy.service, proxy.port) == (service, 80)}
+        own = {proxy.pod for proxy in proxies if (proxy.service, proxy.port) == (name, 80)}
         assert all(own & dict(slices["shop", address].endpoints).keys() for address in each.addresses)

@@ -56,6 +56,30 @@ def test_values_that_envoy_accepts_are_written():
     assert plan({"a": entries})[1] == "Entries in effect: 2"
 
 
+@pytest.mark.parametrize(
+    ("option", "named"),
+    [
+        ({"TransparentProxy": {"DialedDirectly": True}}, "DialedDirectly"),
+        ({"transparent_proxy": [{"dialed_directly": "true"}]}, "DialedDirectly"),
+        ({"TransparentProxy": {"OutboundListenerPort": 15002}}, "OutboundListenerPort"),
+        ({"MutualTLSMode": "permissive"}, "MutualTLSMode"),
+        ({"mode": "transparent"}, ": Mode"),
+        ({"Expose": {"Checks": True}}, "Expose.Checks"),
+    ],
+)
+def test_an_option_without_an_effect_is_written_with_a_warning(option, named):
+    made = plan_of({"a": DB | option}, [])
+    (event,) = made.events({})
+    assert (len(made.changes), event["type"], event["reason"]) == (1, "Warning", "NoEffect")
+    assert named in event["message"]
+
+
+def test_the_defaults_of_these_options_get_no_warning():
+    proxy = {"DialedDirectly": False, "OutboundListenerPort": 15001}
+    own = {"TransparentProxy": proxy, "MutualTLSMode": "strict", "MeshGateway": {"Mode": "transparent"}}
+    assert plan({"a": DB | own})[1] == "Entries in effect: 1"
+
+
 def test_only_differences_are_written_in_the_order_of_dependency():
     assert plan({"a": DB}, written(DB)) == ([], "Entries in effect: 1")
     live = written(DB, "1"), written(WEB, source="shop/deleted"), written(DB | {"Name": "vault"}, source="bank/rules")

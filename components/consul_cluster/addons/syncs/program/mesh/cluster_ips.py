@@ -1,44 +1,18 @@
 """Which service in Consul gets the cluster IP of each Service. Pure."""
 
 import hashlib
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Mapping
 from typing import NamedTuple
 
 from ..client import Json, encoded
-from ..kubernetes import SERVICE_LABEL, Name
-from .pods import PodKey
+from ..kubernetes import Name
+from .mesh_state import MeshState
 
 # MaximumManualVIPsPerService in Consul's agent/consul/internal_endpoint.go.
 MOST_ADDRESSES = 8
 
 _ROUTING_KINDS = ("service-router", "service-splitter", "service-resolver")
-
-
-class Proxy(NamedTuple):
-    """A pod's proxy in the catalog. `port` is the application's first."""
-
-    key: PodKey
-    pod: str
-    service: str
-    port: int
-    create_index: int
-
-
-class Entry(NamedTuple):
-    """A config entry that gives its name a virtual IP."""
-
-    kind: str
-    name: str
-    create_index: int
-
-
-class Slice(NamedTuple):
-    """An EndpointSlice of any Service. An endpoint is the name of its pod, and whether it is ready."""
-
-    service: str
-    ports: frozenset[int]
-    endpoints: tuple[tuple[str, bool], ...]
 
 
 class Assignment(NamedTuple):
@@ -48,73 +22,48 @@ class Assignment(NamedTuple):
     addresses: tuple[str, ...]
 
 
-def read_proxy(node: str, found: Json) -> Proxy:
-    """Return what the sync needs of a proxy in the catalog."""
-    meta, proxy = dict[str, str](found.get("Meta") or ()), found["Proxy"]
-    key = PodKey(node, meta.get("k8s-namespace", ""), proxy.get("DestinationServiceID", ""))
-    port = proxy.get("LocalServicePort", 0)
-    return Proxy(key, meta.get("pod-name", ""), proxy["DestinationServiceName"], port, found["CreateIndex"])
+def destinations(state: MeshState) -> dict[Name, str]:
+    """Return the service in Consul for each Service that has one."""
+    found = ((name, _destination(name, state)) for name, service in state.services.items() if service.cluster_ips)
+    return {name: destination for name, destination in found if destination}
 
 
-def read_cluster_ip(service: Json) -> str:
-    """Return a Service's cluster IP; empty if it has none."""
-    address = service["spec"].get("clusterIP", "")
-    return "" if address == "None" else address
-
-
-def read_slice(found: Json) -> Slice:
-    """Return what the sync needs of an EndpointSlice."""
-    endpoints = (
-        (each.get("targetRef", {}).get("name", ""), bool(each.get("conditions", {}).get("ready")))
-        for each in found.get("endpoints") or ()
-    )
-    ports = frozenset[int](each["port"] for each in found.get("ports") or () if "port" in each)
-    return Slice(found["metadata"].get("labels", {}).get(SERVICE_LABEL, ""), ports, (*endpoints,))
-
-
-def assignments(
-    proxies: Sequence[Proxy], entries: Sequence[Entry], cluster_ips: Mapping[Name, str], slices: Mapping[Name, Slice]
-) -> dict[str, Assignment]:
-    """Return the cluster IPs of each service, also if it has none. The first of `cluster_ips` win if there are many."""
-    indexes, homes = defaultdict[str, list[int]](list), defaultdict[str, set[str]](set)
-    for proxy in proxies:
-        indexes[proxy.service].append(proxy.create_index)
-        homes[proxy.service].add(proxy.key.namespace)
-    for entry in entries:
-        indexes[entry.name].append(entry.create_index)
-    routed = {entry.name for entry in entries if entry.kind in _ROUTING_KINDS}
-    endpoints, addresses = _endpoints(proxies, slices), defaultdict[str, list[str]](list)
-    for service, address in cluster_ips.items():
-        has_routes = service.name in routed and homes[service.name] <= {service.namespace, ""}
-        if address and (name := _destination(service.name, endpoints.get(service, ()), has_routes=has_routes)):
-            addresses[name].append(address)
-    return {name: Assignment(min(indexes[name]), (*addresses[name][:MOST_ADDRESSES],)) for name in sorted(indexes)}
-
-
-def _endpoints(proxies: Iterable[Proxy], slices: Mapping[Name, Slice]) -> dict[Name, set[tuple[str, bool]]]:
-    """Return the services of each Service's endpoints, and whether these are ready.
-
-    The service is empty unless the slice leads to the pod's first port in the mesh.
-    """
-    by_pod = defaultdict[tuple[str, str], list[Proxy]](list)
-    for proxy in proxies:
-        by_pod[proxy.key.namespace, proxy.pod].append(proxy)
-    found = defaultdict[Name, set[tuple[str, bool]]](set)
-    for (namespace, _), each in slices.items():
-        own = found[Name(namespace, each.service)]
-        for pod, ready in each.endpoints:
-            services = (proxy.service for proxy in by_pod.get((namespace, pod), ()) if proxy.port in each.ports)
-            own.add((next(services, ""), ready))
-    return found
-
-
-def _destination(own_name: str, endpoints: Collection[tuple[str, bool]], *, has_routes: bool) -> str:
+def _destination(name: Name, state: MeshState) -> str:
     """Return the service for a Service, if any. While its pods join the mesh, calls move when the first is ready."""
-    all_in_mesh = all(name for name, _ in endpoints)
-    names = {name for name, ready in endpoints if name and (ready or all_in_mesh)}
-    if own_name in names or (has_routes and (names or not endpoints)):
-        return own_name
-    return names.pop() if len(names) == 1 else ""
+    endpoints = state.endpoints_of[name]
+    selected = [(each.service, each.ready) for each in endpoints]
+    counts = Counter(service for service, ready in selected if service and ready)
+    if not counts and all(service for service, _ in selected):
+        counts = Counter(service for service, _ in selected)
+    if name.name in counts or (_has_routes(name, state) and (counts or not endpoints)):
+        return name.name
+    if len(counts) <= 1:
+        return next(iter(counts), "")
+
+    def rank(service: str) -> tuple[int, int, int]:
+        oldest = min(proxy.create_index for proxy in state.proxies_of[service])
+        return len(state.transparent_callers(service)), counts[service], -oldest
+
+    # An address can lead to only one service. Without one, all calls would fail.
+    return max(sorted(counts), key=rank)
+
+
+def _has_routes(name: Name, state: MeshState) -> bool:
+    """Return whether an entry routes the calls for a Service's name, and no other namespace has pods of this name."""
+    routed = any(entry.kind in _ROUTING_KINDS for entry in state.entries_of[name.name])
+    return routed and all(proxy.key.namespace in (name.namespace, "") for proxy in state.proxies_of[name.name])
+
+
+def assignments(state: MeshState, found: Mapping[Name, str]) -> dict[str, Assignment]:
+    """Return the cluster IPs of each service, also if it has none. `found` is the result of `destinations`."""
+    indexes, addresses = defaultdict[str, list[int]](list), defaultdict[str, list[str]](list)
+    for proxy in state.proxies:
+        indexes[proxy.service].append(proxy.create_index)
+    for entry in (each for each in state.entries if each.name != "*"):
+        indexes[entry.name].append(entry.create_index)
+    for name, destination in found.items():
+        addresses[destination].append(state.services[name].cluster_ips[0])
+    return {name: Assignment(min(indexes[name]), (*addresses[name][:MOST_ADDRESSES],)) for name in sorted(indexes)}
 
 
 def request_body(name: str, assignment: Assignment) -> Json:

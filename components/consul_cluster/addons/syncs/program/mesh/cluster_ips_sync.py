@@ -2,28 +2,27 @@
 
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum, auto
-from urllib.parse import quote
 
 from ..client import Json
 from ..consul import OvertakenError
 from ..kubernetes import SERVICES, SLICES, Name, Watch
 from ..pod import Pod
 from ..rounds import Sync
-from .cluster_ips import (
-    Assignment,
+from .cluster_ips import Assignment, assignments, destinations, fingerprint, request_body
+from .mesh_state import (
     Entry,
+    MeshState,
     Proxy,
+    Service,
     Slice,
-    assignments,
-    fingerprint,
-    read_cluster_ip,
-    read_proxy,
+    node_path,
+    read_entry,
+    read_proxies,
+    read_service,
     read_slice,
-    request_body,
 )
 from .pods import OWN_NODES, Pods, merged
 
-_PROXIES = quote('Kind == "connect-proxy"')
 _HASH_META = "cluster-ips"
 
 # In place of the hash, it makes the next round of each pod write all addresses.
@@ -48,10 +47,12 @@ class ClusterIpSync(Sync[Scope]):
     ) -> None:
         super().__init__()
         self._consul, self._pods, self._namespaces, self._kinds, self._mark = pod.consul, pods, namespaces, kinds, mark
-        self.services = Watch(pod.kubernetes, SERVICES, namespaces, read_cluster_ip)
+        self.services = Watch(pod.kubernetes, SERVICES, namespaces, read_service)
         self.slices = Watch(pod.kubernetes, SLICES, namespaces, read_slice)
         self.services.feed(self, lambda _name, _old, _new: [Scope.CHANGES])
         self.slices.feed(self, lambda _name, _old, _new: [Scope.CHANGES])
+        self.latest: MeshState | None = None
+        """What the last round has seen."""
         self._proxies: dict[str, list[Proxy]] = {}
         self._entries: list[Entry] = []
         self._sent: dict[str, Assignment] = {}
@@ -74,9 +75,8 @@ class ClusterIpSync(Sync[Scope]):
         # This comes first, so that its check-and-set fails if the other pod has written something newer.
         defaults, self._published = self._read_defaults(), ""
         self._proxies = self._read_proxies(each["Node"] for each in self._consul.read(f"catalog/nodes?{OWN_NODES}"))
-        entries = (each for kind in self._kinds for each in self._consul.read(f"config/{kind}") if each["Name"] != "*")
-        self._entries = [Entry(each["Kind"], each["Name"], each["CreateIndex"]) for each in entries]
-        services, slices = dict[Name, str](), dict[Name, Slice]()
+        self._entries = [read_entry(each) for kind in self._kinds for each in self._consul.read(f"config/{kind}")]
+        services, slices = dict[Name, Service](), dict[Name, Slice]()
         for namespace in self._namespaces:
             services |= self.services.current(namespace)
             slices |= self.slices.current(namespace)
@@ -94,15 +94,15 @@ class ClusterIpSync(Sync[Scope]):
         return {key.node for key in pods.keys() ^ {proxy.key for own in self._proxies.values() for proxy in own}}
 
     def _read_proxies(self, nodes: Iterable[str]) -> dict[str, list[Proxy]]:
-        answers = ((node, self._consul.read(f"catalog/node-services/{node}?filter={_PROXIES}")) for node in nodes)
-        return {
-            node: [read_proxy(node, each) for each in (found and found["Services"]) or ()] for node, found in answers
-        }
+        return {node: read_proxies(node, self._consul.read(node_path(node))) for node in nodes}
 
-    def _assignments(self, services: Mapping[Name, str], slices: Mapping[Name, Slice]) -> dict[str, Assignment]:
+    def _assignments(self, services: Mapping[Name, Service], slices: Mapping[Name, Slice]) -> dict[str, Assignment]:
         ordered = dict(sorted(services.items(), key=lambda each: self._namespaces.index(each[0].namespace)))
         proxies = [proxy for node in sorted(self._proxies) for proxy in self._proxies[node]]
-        return assignments(proxies, self._entries, ordered, slices)
+        state = MeshState(proxies, self._entries, ordered, slices)
+        found = assignments(state, destinations(state))
+        self.latest = state
+        return found
 
     def _publish(self, wanted: dict[str, Assignment], defaults: Json) -> None:
         """Write the addresses, and then their hash into proxy-defaults, so that running Envoys get them."""

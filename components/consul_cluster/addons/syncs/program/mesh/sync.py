@@ -11,6 +11,7 @@ from ..pod import Pod
 from .cluster_ips_sync import ClusterIpSync, Scope
 from .pods import read_pods
 from .readiness_sync import ReadinessSync
+from .service_events import ServiceEvents
 
 _TRANSPARENT = "catalog/services?stale&filter=ServiceProxy.Mode==transparent"
 
@@ -51,6 +52,8 @@ def start(config: Config, pod: Pod) -> None:
             cluster_ips.services.start(tasks, "Watch of Services", decides_readiness=False)
             cluster_ips.slices.start(tasks, "Watch of EndpointSlices", decides_readiness=False)
             cluster_ips.start(tasks, "Cluster IPs", decides_readiness=False)
+            events = ServiceEvents(pod.kubernetes, lambda: cluster_ips.latest)
+            tasks.add("Events of Services", decides_readiness=False).repeat(events.report, every_seconds=2)
         cluster_ips.request([Scope.CHANGES])
 
     registrations = pod.consul.blocking_query(_TRANSPARENT, on_registration)

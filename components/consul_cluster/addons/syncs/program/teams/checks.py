@@ -20,6 +20,23 @@ _MOST_RING_SIZE = 8388608
 _HEADER_NAME = re.compile(r"(?!host\Z)[-\w.]+", re.IGNORECASE)
 _HEADER_VALUE = re.compile(r"(?:[^%\x00-\x1f\x7f-\x9f]|%%|%[A-Z_0-9]+(?:\([^)]*\))?(?::[0-9]+)?%)*+")
 
+# Consul's default, to which the calls of a transparent proxy are redirected.
+_OUTBOUND_PORT = 15001
+
+# Only outgoing calls are redirected to Envoy, and no agent checks a pod. Consul also reads "1" and "t" as true.
+_TRUE = ("true", "1", "t")
+_IGNORED_OPTIONS = (
+    (
+        "TransparentProxy.DialedDirectly",
+        _TRUE,
+        "Calls to a pod's address and to NAME.service.consul fail. Remove it, and call a Service with a cluster IP, "
+        "or list the service in consul-cluster/upstreams",
+    ),
+    ("MutualTLSMode", ("permissive",), "Remove it, and list the service's port in consul-cluster/open-ports"),
+    ("Mode", ("transparent",), "Remove it, and give each caller the annotation consul-cluster/mesh: transparent"),
+    ("Expose.Checks", _TRUE, "Remove it. Probes do not pass Envoy; for other callers, use consul-cluster/open-ports"),
+)
+
 
 @dataclass(frozen=True)
 class Team:
@@ -81,6 +98,17 @@ def value_problems(entry: Json) -> Iterator[str]:
         if not (_HEADER_NAME.fullmatch(name) and _HEADER_VALUE.fullmatch(_as_text(value))):
             allowed = "a name other than Host, and a value on one line, with %% for %"
             yield f"the header {_shown(name)} cannot be changed; allowed: {allowed}"
+
+
+def ignored_options(entry: Json) -> Iterator[str]:
+    """Yield the options of service-defaults and proxy-defaults that do not work with the stack's Envoys."""
+    for path, values, advice in _IGNORED_OPTIONS:
+        if any(lower(_as_text(each)) in values for each in _below(entry, *letters(path).split("."))):
+            yield f"{path} has no effect. {advice}"
+    if any(
+        _number(each, "outboundlistenerport") not in (0, _OUTBOUND_PORT) for each in _below(entry, "transparentproxy")
+    ):
+        yield "TransparentProxy.OutboundListenerPort makes all transparent calls fail. Remove it"
 
 
 def _form_problem(value: Any, team: Team) -> str:

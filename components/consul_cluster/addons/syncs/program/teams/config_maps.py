@@ -6,12 +6,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple, NoReturn
 
 from ..client import Json
+from ..events import warning
 from .checks import Team, first_problem, flattened, letters, value_of
 
 # Servers, the mesh sync and Envoys read these entries too.
 _MOST_CHARACTERS = 100_000
-
-_MOST_LINES = 10
 
 # The sync writes the first three itself. Consul adds the others to an entry that it prints.
 _REPLACED_KEYS = ("kind", "name", "meta", "createindex", "modifyindex", "hash")
@@ -81,14 +80,13 @@ def event_name(metadata: Json) -> str:
     return f"consul-rules.{metadata['uid']}"
 
 
-def event_of(metadata: Json, entries: int, problems: Sequence[str]) -> Json:
-    """Return the Event of a ConfigMap that has so many entries."""
-    more = [f"and {len(problems) - _MOST_LINES} more"] if len(problems) > _MOST_LINES else []
-    refused = {"type": "Warning", "reason": "Refused", "message": "\n".join([*problems[:_MOST_LINES], *more])}
+def event_of(metadata: Json, entries: int, problems: Sequence[str], ignored: Sequence[str]) -> Json:
+    """Return the Event of a ConfigMap that has so many entries. `ignored` is about their options without an effect."""
+    lines = [*problems, *ignored]
     applied = {"type": "Normal", "reason": "Applied", "message": f"Entries in effect: {entries}"}
     subject = {key: metadata[key] for key in ("name", "namespace", "uid", "resourceVersion")}
     return {
-        **(refused if problems else applied),
+        **(warning("Refused" if problems else "NoEffect", lines) if lines else applied),
         "metadata": {"name": event_name(metadata)},
         "involvedObject": {"apiVersion": "v1", "kind": "ConfigMap", **subject},
         "source": {"component": "consul-rules-sync"},

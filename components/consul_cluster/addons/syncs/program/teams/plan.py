@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ..client import Json
 from ..text import lower
-from .checks import Team
+from .checks import Team, ignored_options
 from .config_maps import Item, Mistake, event_of, read_config_maps
 
 
@@ -43,8 +43,10 @@ class Plan:
         problems, counts = {name: list[str]() for name in self.config_maps}, dict.fromkeys(self.config_maps, 0)
         for name, key, problem in self.mistakes:
             problems[name].append(f"{key}: {problem}")
+        ignored = {name: list[str]() for name in self.config_maps}
         for name, key, entry in self.items:
             counts[name] += 1
+            ignored[name] += (f"{key}: {_id(entry)}: {each}" for each in ignored_options(entry))
             if (own := _id(entry)) in refusals:
                 problems[name].append(f"{key}: Consul refuses {own}: {refusals[own]}")
         for own, source in self.removed.items():
@@ -52,7 +54,10 @@ class Plan:
             for name in [source] if source in problems else problems:
                 if own in refusals:
                     problems[name].append(f"the removed entry {own} stays until no other needs it: {refusals[own]}")
-        return [event_of(metadata, counts[name], problems[name]) for name, metadata in self.config_maps.items()]
+        return [
+            event_of(metadata, counts[name], problems[name], ignored[name])
+            for name, metadata in self.config_maps.items()
+        ]
 
 
 def make_plan(config_maps: Sequence[Json], entries: Iterable[Json], team: Team, marks: Marks) -> Plan:

@@ -1,12 +1,11 @@
 """The rounds of the rules sync. Each namespace has its own, so that no team waits for another."""
 
 import re
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import UTC, datetime
 
 from ..client import Json, StatusError, SyncError
+from ..events import EventWriter
 from ..kubernetes import Query, Watch, read_limited
 from ..pod import Pod
 from ..rounds import Sync
@@ -17,9 +16,6 @@ from .plan import Change, Marks, Plan, make_plan
 _MOST_BYTES = 4_000_000
 
 _MOST_PASSES = 5
-
-# Kubernetes deletes an Event after an hour.
-_EVENT_SECONDS = 600
 
 # Consul answers 500 for a wrong entry, but also if a server cannot reach the leader.
 _SERVER_FAILURE = re.compile(
@@ -62,7 +58,7 @@ class RulesSync(Sync[str]):
         self.watch = Watch(pod.kubernetes, versions, [namespace], lambda found: found["metadata"]["resourceVersion"])
         self.watch.feed(self, lambda _name, _old, _new: [namespace])
         self._reported: list[Json] = []
-        self._reported_at = time.monotonic()
+        self._events = EventWriter(pod.kubernetes)
 
     def audit(self) -> list[str]:
         """Ask for a round, which reads everything."""
@@ -104,20 +100,11 @@ class RulesSync(Sync[str]):
         return ""
 
     def _report(self, events: list[Json]) -> None:
-        """Write the Events that have changed, and from time to time all."""
-        renews = time.monotonic() - self._reported_at >= _EVENT_SECONDS
-        known = {} if renews else {each["metadata"]["name"]: each for each in self._reported}
-        times = dict.fromkeys(("firstTimestamp", "lastTimestamp"), datetime.now(UTC).strftime("%Y-%m-%dT%H:%M:%SZ"))
-        for event in events:
-            if event != known.get(name := event["metadata"]["name"]):
-                path = f"/api/v1/namespaces/{self._team.namespace}/events/{name}"
-                self._pod.kubernetes.call("PUT", path, event | times)
+        self._events.write(events)
         changed, self._reported = events != self._reported, events
         if changed:
             # The intentions may have changed during this round, when no warning was known.
             self.on_intentions()
-        if renews:
-            self._reported_at = time.monotonic()
 
 
 def start(config: Config, pod: Pod) -> None:
