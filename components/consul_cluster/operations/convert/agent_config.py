@@ -14,7 +14,7 @@ from consul_cluster.operations.convert.trees import Tree, list_at, map_at, merge
 _FLAG = re.compile(r"""(?<!\S)--?([a-z][a-z-]+)(?:(?:=| +(?![-\\]))(?:'([^']*)'|"([^"]*)"|(\S*)))?""")
 
 # A key of HCL that is not inside of a block.
-_HCL_KEY = re.compile(r"""^"?(\w+)"? *(?:= *"?|(?=\{))([^\s"]*)""", re.MULTILINE)
+_HCL_KEY = re.compile(r"""^"?([a-z_]+)"? *(?:= *"?|(?=\{))([^\s"]*)""", re.MULTILINE)
 
 # The variables of Bitnami's image.
 _VARIABLES = {

@@ -94,12 +94,17 @@ def _convert_objects(everything: Inventory, agent_files: Sequence[Document], val
     domains = [text_at(each.settings, "domain") for each in of_old if isinstance(each, Carried)]
     domains += [text_at(values, "global", "domain"), text_at(values, "domain")]
     old_names = OldNames.of(inventory, mesh, {*old, *gateways}, domains)
-    resources = [each for each in inventory.objects if each.group.endswith(CHART_GROUP)]
     for document in (each for each in inventory.objects if not each.group.endswith(CHART_GROUP)):
         if _serves_chart(document, inventory):
             yield from _gateway_api_notes(document, inventory)
         else:
             yield from convert_object(document, inventory, mesh, old_names, values)
+    yield from _convert_rules(inventory, gateways, mesh, values)
+
+
+def _convert_rules(inventory: Inventory, gateways: Sequence[Document], mesh: Mesh, values: Tree) -> Iterator[Outcome]:
+    """Yield the outcomes of the custom resources and of the Gateways, which depend on each other."""
+    resources = [each for each in inventory.objects if each.group.endswith(CHART_GROUP)]
     new_names = {each.name: gateway_service(gateway_name(each)) for each in gateways}
     found = [outcome for each in resources for outcome in convert_resource(each, new_names)]
     yield from (each for each in found if isinstance(each, Note))

@@ -115,14 +115,15 @@ def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tupl
 
 def _listener(gateway: Document, key: str, listener: Tree, service_type: str, context: _Context) -> Iterator[Outcome]:
     source, name = gateway.source, gateway_name(gateway)
-    routes = [
-        each for each, found in context.routes.get(gateway, {}).items() if _attaches(each, found, gateway, listener)
-    ]
+    candidates = context.routes.get(gateway, {}).items()
+    routes = [each for each, references in candidates if _attaches(each, references, gateway, listener)]
+    # A listener may admit more routes by a selector of namespaces, which is not evaluated.
+    guarding = [each for each, references in candidates if _chooses(each, references, listener)]
     targets = [target for route in routes for target in _targets(route, listener, context.mesh)]
     services, caller = context.guards.reached(each["service"] for each in targets), gateway_service(name)
     lost = [
         *listener_guards(listener, context.policies.get(gateway, {})),
-        *(guard for route in routes for guard in route_guards(route, context.policies.get(route, ()))),
+        *(guard for route in guarding for guard in route_guards(route, context.policies.get(route, ()))),
         *(guard for service in services for guard in context.guards.lost(service, caller)),
     ]
     if lost:
@@ -159,11 +160,15 @@ def _others(value: object, known: re.Pattern[str]) -> list[str]:
 
 def _attaches(route: Document, references: Sequence[Tree], gateway: Document, listener: Tree) -> bool:
     admitted = route.namespace == gateway.namespace or text_at(listener, "allowedRoutes", "namespaces", "from") == "All"
+    return admitted and _chooses(route, references, listener)
+
+
+def _chooses(route: Document, references: Sequence[Tree], listener: Tree) -> bool:
     chosen = any(
         at(each, "sectionName") in (None, at(listener, "name")) and at(each, "port") in (None, at(listener, "port"))
         for each in references
     )
-    return admitted and chosen and route.kind == _ROUTE_KINDS.get(text_at(listener, "protocol"))
+    return chosen and route.kind == _ROUTE_KINDS.get(text_at(listener, "protocol"))
 
 
 def _covers(listener: Tree, host: str) -> bool:

@@ -29,8 +29,10 @@ def gateway_name(gateway: Document) -> str:
 
 def referred(document: Document, reference: Tree, inventory: Inventory) -> Document | None:
     """Return the object that a route's parent or a policy's target names, if the files have it."""
-    namespace = text_at(reference, "namespace") or document.namespace
-    return inventory.find(text_at(reference, "kind") or "Gateway", text_at(reference, "name"), namespace)
+    kind, name = text_at(reference, "kind") or "Gateway", text_at(reference, "name")
+    found = inventory.find(kind, name, text_at(reference, "namespace") or document.namespace)
+    # A guard must not be lost because --namespace is not where people apply the files.
+    return found or (inventory.find(kind, name) if document.kind == "GatewayPolicy" else None)
 
 
 Attached = dict[Document, dict[Document, list[Tree]]]

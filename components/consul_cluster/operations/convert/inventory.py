@@ -17,9 +17,10 @@ def pod_of(data: Tree) -> Tree:
 def is_patch(data: Tree) -> bool:
     """Return whether a workload is only a part of one, as a patch of kustomize is."""
     spec = map_at(data, "spec", "jobTemplate", "spec") or map_at(data, "spec")
-    containers = list_at(spec, "template", "spec", "containers")
-    built_in = text_at(data, "apiVersion").startswith(("apps/", "batch/"))
-    return built_in and "selector" not in spec and not any(text_at(each, "image") for each in containers)
+    if text_at(data, "apiVersion") == "apps/v1":
+        return "selector" not in spec
+    has_image = any(text_at(each, "image") for each in list_at(spec, "template", "spec", "containers"))
+    return text_at(data, "apiVersion").startswith("batch/") and not has_image
 
 
 def containers_of(pod: Tree) -> list[Tree]:

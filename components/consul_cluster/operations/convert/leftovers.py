@@ -25,11 +25,21 @@ _APPLIED = {("Namespace", f"{CHART}transparent-proxy"), ("Service", f"{CHART}ser
 
 # The first two labels of a host in a URL, in front of a port or of .svc, or in a key such as DB_HOST.
 _HOST = re.compile(
-    r"(?:(?<=://)|(?<=@)|(?<![\w.-])(?=[\w.-]{1,253}(?::\d|\.svc\b))|(?i:host|addr|address|service\.?name|externalName)"
+    r"(?:(?<=://)|(?<=@)|(?<![\w.-])(?=[\w.-]{1,253}(?::\d+(?![\w.])|\.svc\b))|(?i:host|addr|address|service\.?name|externalName)"
     r"""["']? *[=:] *["']?)([a-z][a-z\d-]*)(?:\.([a-z\d-]+))?(\.svc\b)?(?![\w-]|\.\w(?<!\.svc\.\w))"""
 )
 _CHART_SERVICE = re.compile(r"([a-z\d-]+-)?consul-(server(-\d+)?|ui|headless|(ingress|mesh)-gateway)|consul-consul-dns")
 
+# Variables for Consul's API, unless they lead to the stack's clients, and the port of a client on the pod's node.
+_API_FORMS = re.compile(
+    r"CONSUL_HTTP_ADDR *=(?!.*(consul-client|\$[({]?CONSUL))|CONSUL\w{0,20}_SERVICE_HOST|HOST_IP\W?:850[12]\b"
+)
+_PLAIN_PORT = re.compile(r"(:|port\W{1,4})8500\b", re.IGNORECASE)
+
+_UNREAD = "the stack does not read this key of the chart: write what it does as in docs/how-to/convert.md, or remove it"
+_PATCH = "a patch is not converted: pass the whole objects, as from kubectl kustomize FOLDER"
+_RELEASE = "another chart sets this key of Consul's: pass its objects, as from helm template, and copy their changes"
+_SERVERS = "it selects pods of the old cluster: use the stack's Services (docs/reference/outputs.md)"
 _API = (
     "Consul's API has another address, with TLS and ACLs: use the output clientAddress, the CA and a token, and add "
     "the caller to clientNamespaces (docs/reference/outputs.md)"
@@ -68,36 +78,28 @@ class OldNames:
         )
 
 
-def chart_keys(document: Document, data: Tree, inventory: Inventory, old: OldNames) -> Iterator[Note]:
-    """Yield a note for each key and each selector of the chart in `data`, which is the object as it is printed."""
-    text = (
-        "the stack does not read this key of the chart: write what it does as in docs/how-to/convert.md, or remove it"
-    )
-    if is_patch(data):
-        text = "a patch is not converted: pass the whole objects, as from kubectl kustomize FOLDER"
-    elif document.kind in ("HelmRelease", "HelmChart", "Application", "ApplicationSet"):
-        text = (
-            "another chart sets this key of Consul's: pass its objects, as from helm template, and copy their changes"
-        )
+def chart_keys(document: Document, data: Tree) -> Iterator[Note]:
+    """Yield a note for each key of the chart in `data`, which is the object as it is printed."""
+    is_release = document.kind in ("HelmRelease", "HelmChart", "Application", "ApplicationSet")
+    text = _PATCH if is_patch(data) else _RELEASE if is_release else _UNREAD
     for keys, value in leaves(data, in_lists=True):
         for key in _CHART_KEY.findall(" ".join((*keys, text_at(value)))):
             if keys[:2] == ("metadata", "labels") and (document.kind, key) in _APPLIED:
-                yield Note(
-                    document.source, key, "it is applied to the pods in the files, and stays for the chart", False
-                )
-            elif "gateway.consul" in key:
-                yield Note(document.source, key, _GATEWAY)
+                yield Note(document.source, key, "it is applied to the pods, and stays for the chart", False)
             elif not _keeps_chart_out(data, keys):
-                yield Note(document.source, key, text)
-        if keys[-2:-1] in (("selector",), ("matchLabels",)) and not pod_of(data):
-            label = (keys[-1], text_at(value))
-            of_servers = label == ("app", "consul") or (
-                document.is_service and label == ("app.kubernetes.io/name", "consul")
-            )
-            of_gateway = old.gateways and label == ("component", "api-gateway")
-            if (of_servers or of_gateway) and not inventory.selected(document.namespace, dict([label])):
-                advice = "it selects pods of the old cluster: use the stack's Services (docs/reference/outputs.md)"
-                yield Note(document.source, ".".join(keys[:-1]), advice if of_servers else _GATEWAY)
+                yield Note(document.source, key, _GATEWAY if "gateway.consul" in key else text)
+
+
+def old_selectors(document: Document, inventory: Inventory, old: OldNames) -> Iterator[Note]:
+    """Yield a note for each selector with a label of the chart's pods, unless pods in the files have that label."""
+    advice = {("app", "consul"): _SERVERS}
+    # The stack's pods have this label too, so a policy may mean them.
+    advice |= {("app.kubernetes.io/name", "consul"): _SERVERS} if document.is_service else {}
+    advice |= {("component", "api-gateway"): _GATEWAY} if old.gateways else {}
+    for keys, value in leaves(document.data, in_lists=True):
+        if keys[-2:-1] in (("selector",), ("matchLabels",)) and (text := advice.get((keys[-1], text_at(value)))):
+            is_own = inventory.selected(document.namespace, {keys[-1]: value})
+            yield from () if is_own else [Note(document.source, ".".join(keys[:-1]), text)]
 
 
 def _keeps_chart_out(data: Tree, keys: Keys) -> bool:
@@ -119,17 +121,19 @@ def old_addresses(document: Document, old: OldNames) -> Iterator[Note]:
             service = (namespace or document.namespace, name)
             found += [_API] if service in old.services or _CHART_SERVICE.fullmatch(name) else []
             found += [_GATEWAY] if service in old.gateways else []
-        plain_port = re.search(r"(:|port\W{1,4})8500\b", line, re.IGNORECASE)
-        if (plain_port and (old.port_is_consuls or "consul" in line.lower())) or re.search(
-            r"CONSUL_HTTP_ADDR *=(?!.*(consul-client|\$[({]?CONSUL))|HOST_IP\W?:850[12]\b", line
-        ):
-            found.append(_API)
+        is_port = _PLAIN_PORT.search(line) and (old.port_is_consuls or "consul" in line.lower())
+        found += [_API] if is_port or _API_FORMS.search(line) else []
         yield from (Note(document.source, place, text) for text in found)
+    for variable in (each for container in containers_of(pod_of(document.data)) for each in list_at(container, "env")):
+        name, origin = text_at(variable, "name"), map_at(variable, "valueFrom")
+        # The node's address is wrong for sure. A value from another object may be right.
+        if origin and re.search("CONSUL.*(ADDR|HOST|URL)", name):
+            yield Note(document.source, name, _API, needs_action="fieldRef" in origin)
 
 
 def _lines(document: Document) -> Iterator[tuple[str, str]]:
     """Yield the place of each value, and each of its lines as KEY=LINE. A variable's place is its name."""
-    texts = {keys: text_at(value) for keys, value in leaves(document.data, in_lists=True)}
+    texts = {keys: text_at(value) for keys, value in leaves(document.data, in_lists=True) if "image" not in keys}
     for keys, text in texts.items():
         variable = texts.get((*keys[:-1], "name"), "") if keys[-1:] == ("value",) else ""
         if document.kind == "Secret" and keys[:1] == ("data",):

@@ -32,6 +32,11 @@ _OF_STACK = re.compile(
     r"|enable_central_service_config|connect\.enabled|telemetry\.(prometheus_retention_time|disable_hostname)"
 )
 
+_INGRESS_CLASS = "kubernetes.io/ingress.class"
+
+# Any other annotation of a Service or an Ingress may restrict its callers.
+_HARMLESS = (_INGRESS_CLASS, "meta.helm.sh/")
+
 # Consul's defaults, which HashiCorp's chart writes out.
 _DEFAULTS: tuple[object, ...] = (None, "", False, "false", [], {}, "disabled", -1)
 
@@ -51,25 +56,22 @@ def convert_old_cluster(
         # A chart renders about a hundred objects.
         key = f"the chart's {document.kind}" if is_of_chart(document) else f"{document.kind} {document.name}"
         yield Note(document.file, key, text, needs_action=False)
-        yield from _of_ui(document)
+        # The values say more about the chart's objects.
+        if not (is_of_chart(document) and values):
+            yield from _of_ui(document)
         if is_of_chart(document) and document.kind == "Deployment" and not values:
             text = "what the chart's other programs do is in its values: pass them too, as from helm get values"
             yield Note(document.source, "", text)
     if not any(map(agent_of, objects)):
-        yield from (
-            Note(each.file, "", "left out, because it configures a Consul agent: pass its workload too", False)
-            for each in files
-        )
+        text = "left out, because it configures a Consul agent: pass its workload too"
+        yield from (Note(each.file, "", text, needs_action=False) for each in files)
 
 
 def _of_agents(
     workload: Document, agent: Tree, inventory: Inventory, files: Sequence[Document], *, has_volumes: bool
 ) -> Iterator[Outcome]:
     source, config = workload.source, agent_config(workload, agent, inventory, files)
-    text = (
-        "left out, because it runs Consul itself: move its data and callers (docs/how-to/migration.md), and delete it"
-    )
-    yield Note(source, "", text)
+    yield Note(source, "", "left out, because it runs Consul itself: move its data (docs/how-to/migration.md)")
     if workload.namespace == AGENT:
         yield Carried(source, "", {"namespace": PROJECT}, [f"# The old cluster uses the namespace {AGENT}."])
     missing = [] if files else unread_volumes(workload, agent, inventory)
@@ -82,10 +84,7 @@ def _of_agents(
             yield from _of_key(source, key, value)
     replicas = at(workload.data, "spec", "replicas")
     if flag_at(config, "server") or flag_at(config, "dev") or "bootstrap_expect" in config:
-        count = text_at(config, "bootstrap_expect")
-        # Each server may have a workload of its own.
-        count = int(count) if count.isdecimal() and replicas in (None, 1) else 1 if replicas is None else replicas
-        yield Carried(source, "spec.replicas", {"serverReplicas": count})
+        yield Carried(source, "spec.replicas", {"serverReplicas": _server_count(replicas, config)})
         yield from _of_servers(workload, agent, has_volumes=has_volumes)
     elif workload.kind == "DaemonSet":
         yield Carried(source, "kind", {"clientKind": "DaemonSet"})
@@ -93,6 +92,13 @@ def _of_agents(
         yield Carried(source, "spec.replicas", {"clientReplicas": replicas})
     text = "other details of its pods are not carried over: see docs/reference/settings.md"
     yield Note(source, "", text, needs_action=False)
+
+
+def _server_count(replicas: object, config: Tree) -> object:
+    """Return the number of servers. Each may have a workload of its own, with one replica."""
+    if replicas not in (None, 1):
+        return replicas
+    return int(expected) if (expected := text_at(config, "bootstrap_expect")).isdecimal() else 1
 
 
 def _of_key(source: str, key: str, value: object) -> Iterator[Outcome]:
@@ -137,17 +143,13 @@ def _of_ui(document: Document) -> Iterator[Outcome]:
     """Yield the settings for a Service or an Ingress that opens the UI, unless it may restrict the callers."""
     spec, source = map_at(document.data, "spec"), document.source
     ports = {text_at(port, key) for port in list_at(spec, "ports") for key in ("port", "targetPort", "name")}
-    annotations = map_at(document.data, "metadata", "annotations").keys() - {"kubernetes.io/ingress.class"}
-    restricted = spec.get("loadBalancerSourceRanges") or any(not key.startswith("meta.helm.sh/") for key in annotations)
+    annotations = map_at(document.data, "metadata", "annotations")
+    restricted = spec.get("loadBalancerSourceRanges") or not all(key.startswith(_HARMLESS) for key in annotations)
     if document.kind == "Ingress":
         hosts = [text_at(rule, "host") for rule in list_at(spec, "rules")]
-        name = text_at(spec, "ingressClassName") or text_at(
-            document.data, "metadata", "annotations", "kubernetes.io/ingress.class"
-        )
+        name = text_at(spec, "ingressClassName") or text_at(annotations, _INGRESS_CLASS)
         if restricted or len(hosts) != 1 or not hosts[0] or spec.get("tls"):
-            yield Note(
-                source, "", "it opens the old UI: in development, set ingressHost and the other ingress settings"
-            )
+            yield Note(source, "", "it opens the old UI: in development, set ingressHost and the settings beside it")
         else:
             ingress = {"ingressEnabled": True, "ingressHost": hosts[0]}
             yield Carried(source, "spec.rules", ingress | ({"ingressClass": name} if name else {}))

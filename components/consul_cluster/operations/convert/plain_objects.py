@@ -22,7 +22,7 @@ from consul_cluster.operations.convert.chart_annotations import (
 from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, account_of, covers
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
-from consul_cluster.operations.convert.leftovers import OldNames, chart_keys, old_addresses
+from consul_cluster.operations.convert.leftovers import OldNames, chart_keys, old_addresses, old_selectors
 from consul_cluster.operations.convert.old_cluster import agent_of
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.plain_secrets import secrets_in
@@ -39,6 +39,7 @@ def convert_object(
     """Yield an object's manifest, with the settings and the objects that it needs."""
     source, data = document.source, deepcopy(document.data)
     yield from old_addresses(document, old_names)
+    yield from old_selectors(document, inventory, old_names)
     if document.kind == "Secret":
         yield Note(source, "", "a Secret is never printed: apply it from your own file, and convert without it")
         return
@@ -75,7 +76,7 @@ def convert_object(
     if MESH in annotations and flag_at(values, "connectInject", "default"):
         # While both clusters run, the chart would add a second Envoy.
         annotations[CHART_INJECT] = "false"
-    yield from chart_keys(document, data, inventory, old_names)
+    yield from chart_keys(document, data)
     yield from _move_secrets(document, template)
     text = "left out, because it seems to have a secret: move that to a Secret, or apply the object from your own file"
     yield from [Note(source, path, text) for path, _ in secrets_in(data)] or [Manifest(rewritten(document.text, data))]

@@ -36,6 +36,7 @@ def policy(**target: str) -> dict[str, Any]:
     [
         [gateway(), route(), policy()],
         [gateway(), route(), policy(sectionName="a")],
+        [gateway(), route(), policy(namespace="elsewhere")],
         [gateway(), route(), policy(kind="HTTPRoute", name="web")],
         [gateway(), route(OPEN | ADMIN | {"filters": [{"extensionRef": {"kind": "RouteAuthFilter"}}]})],
         [gateway(), route(ADMIN)],

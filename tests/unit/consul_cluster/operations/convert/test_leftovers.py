@@ -38,7 +38,11 @@ def test_a_probe_shows_the_port() -> None:
 @pytest.mark.parametrize(
     ("document", "key", "advice"),
     [
-        (made("apps/v1", "Deployment", template=pod()), "connect-inject", "kubectl kustomize"),
+        (
+            made("apps/v1", "Deployment", template=pod(container={"image": "a:1"})),
+            "connect-inject",
+            "kubectl kustomize",
+        ),
         (made("argoproj.io/v1", "Rollout", canary={"annotations": {TAGS: "a"}}), TAGS, "does not read"),
         (
             made("kyverno.io/v1", "Policy", patch="path: /a/consul.hashicorp.com~1service-tags"),
@@ -95,6 +99,14 @@ def test_old_addresses_are_named(value: str, advice: str) -> None:
 def test_an_applications_own_port_8500_is_no_to_do() -> None:
     model = pod("model", {"ports": [{"containerPort": 8500}]})
     assert Converted(ACLS, model, config_map("model:8500")).to_do == ""
+
+
+def test_a_variable_from_elsewhere_is_named() -> None:
+    node = {"name": "CONSUL_HOST", "valueFrom": {"fieldRef": {"fieldPath": "status.hostIP"}}}
+    secret = {"name": "CONSUL_HTTP_ADDR", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}
+    result = Converted(ACLS, GATEWAY, pod(container={"env": [node, secret], "image": "own/door:1"}))
+    named = {note.key: note.needs_action for note in result.notes if note.key.startswith(("CONSUL", "spec.cont"))}
+    assert named == {"CONSUL_HOST": True, "CONSUL_HTTP_ADDR": False}
 
 
 def test_an_address_in_a_secret_is_named_and_not_quoted() -> None:
