@@ -66,7 +66,7 @@ _COPIED = {
     "logLevel": "server.logLevel global.logLevel client.logLevel",
     "logJson": "global.logJSON",
     "recursors": "global.recursors",
-    "serverConfig": "server.extraConfig localConfig configuration",
+    "serverConfig": "server.extraConfig localConfig configuration configmap",
     "clientConfig": "client.extraConfig",
 }
 

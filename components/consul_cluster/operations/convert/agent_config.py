@@ -21,7 +21,7 @@ _VARIABLES = {
     "CONSUL_DATACENTER": "datacenter",
     "CONSUL_DOMAIN": "domain",
     "CONSUL_BOOTSTRAP_EXPECT": "bootstrap_expect",
-    "CONSUL_RAFT_MULTIPLIER": "raft_multiplier",
+    "CONSUL_RAFT_MULTIPLIER": "performance.raft_multiplier",
 }
 
 

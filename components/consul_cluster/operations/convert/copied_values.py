@@ -10,7 +10,7 @@ from consul_cluster.addons.helm_values import CONFIG_SETTINGS, counterpart
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.agent_config import HTTPS_PORT, SERVER_FILE
+from consul_cluster.consul.agent_config import SERVER_FILE
 from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.operations.convert.chart_defaults import UNSET, parsed
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
@@ -23,6 +23,9 @@ _UI = Naming(AGENT, AGENT).ui_service
 
 # Settings for which the chart has a list of maps, and the key that counts in the first one.
 _FIRST_ITEM = {"ingressHost": "host", "ingressTlsSecret": "secretName"}
+
+# Keys of Consul's configuration for which the stack's own value does the same work.
+_ALWAYS_OF_STACK = ("bootstrap_expect", "telemetry.prometheus_retention_time")
 
 # HashiCorp's chart replaces these words in Consul's configuration when a pod starts.
 _POD_VARIABLE = re.compile("HOST_IP|POD_IP|HOSTNAME")
@@ -66,7 +69,7 @@ def _config_key(origin: Carried, setting: str, keys: tuple[str, ...], value: Any
         yield Note(origin.source, origin.key, "the stack does not replace the pod's variables: write a fixed value")
     elif name in CONFIG_SETTINGS:
         yield from copied(origin, CONFIG_SETTINGS[name], value)
-    elif name == "bootstrap_expect" or (setting == "serverConfig" and (name, value) in _done_by_stack()):
+    elif name in _ALWAYS_OF_STACK or (setting == "serverConfig" and (name, value) in _done_by_stack()):
         yield Note(origin.source, origin.key, "the stack sets this key itself", needs_action=False)
     else:
         yield origin._replace(settings=nested([setting, *keys], value))
@@ -78,7 +81,8 @@ def _done_by_stack() -> list[tuple[str, Any]]:
     settings = Settings.parse({"environment": "development", "uiMetricsUrl": "http://prometheus.monitoring:9090"})
     config = agent_configs(Naming(AGENT, AGENT), settings, {}, {})[SERVER_FILE]
     older = ("ui", "verify_outgoing", "verify_server_hostname", "verify_incoming_rpc")
-    return [*((".".join(keys), leaf) for keys, leaf in leaves(config)), *((key, True) for key in older)]
+    same = [*((key, True) for key in older), ("client_addr", "0.0.0.0")]  # noqa: S104 - compared, not bound
+    return [*((".".join(keys), leaf) for keys, leaf in leaves(config)), *same]
 
 
 def _metrics_url(origin: Carried, url: str) -> Iterator[Outcome]:
@@ -101,12 +105,7 @@ def ui_service(origin: Carried, service: Tree) -> Iterator[Outcome]:
         else:
             yield Note(file, path, "a Service of type ClusterIP has no node port", needs_action=False)
     elif key.startswith("nodePort"):
-        port = text_at(service, key, "https") or text_at(service, key, "http") or text_at(service, key)
-        patch = json.dumps(
-            {"spec": {"ports": [{"port": HTTPS_PORT, "nodePort": int(port) if port.isdecimal() else 0}]}}
-        )
-        text = "Kubernetes chooses the UI's node port. To keep yours, delete the chart's Service, and run"
-        yield Note(file, path, f"{text} kubectl -n NAMESPACE patch service {_UI} -p '{patch}'", needs_action=False)
+        yield Note(file, path, "no setting fixes the UI's node port, so Kubernetes chooses one", needs_action=False)
     elif re.search(r"\{\{|loadBalancer(SourceRanges|Class)", str({key: each for key, each in service.items() if each})):
         text = "left out, because a template or another key may limit who reaches the UI: use plain annotations"
         yield Note(file, path, text)

@@ -3,25 +3,16 @@
 import re
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.addons.helm_values import CONFIG_SETTINGS
 from consul_cluster.basics.identity import AGENT, PROJECT
 from consul_cluster.operations.convert.agent_config import agent_config, unread_volumes
-from consul_cluster.operations.convert.copied_values import in_form_of
+from consul_cluster.operations.convert.copied_values import copied, in_form_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.old_cluster import agent_of, is_of_chart
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.stack_config import Fallback
 from consul_cluster.operations.convert.trees import Tree, at, flag_at, leaves, list_at, map_at, text_at
-
-_SETTINGS = {
-    "datacenter": "datacenter",
-    "domain": "domain",
-    "log_level": "logLevel",
-    "log_json": "logJson",
-    "raft_multiplier": "raftMultiplier",
-    "performance.raft_multiplier": "raftMultiplier",
-    "recursors": "recursors",
-}
 
 # Keys of an agent's configuration for which the stack has its own value.
 _OF_STACK = re.compile(
@@ -81,7 +72,7 @@ def _of_agents(
         if value not in _DEFAULTS and (keys, value) != (("primary_datacenter",), config.get("datacenter")):
             # Only these groups have both keys of the stack and others.
             key = ".".join(keys[: 2 if keys[0] in ("connect", "telemetry", "performance") else 1])
-            yield from _of_key(source, key, value)
+            yield from _of_key(source, ".".join(keys) if ".".join(keys) in CONFIG_SETTINGS else key, value)
     replicas = at(workload.data, "spec", "replicas")
     if flag_at(config, "server") or flag_at(config, "dev") or "bootstrap_expect" in config:
         yield Carried(source, "spec.replicas", {"serverReplicas": _server_count(replicas, config)})
@@ -105,11 +96,11 @@ def _of_key(source: str, key: str, value: object) -> Iterator[Outcome]:
     if key == "domain" and text_at(value).rstrip(".") == "cluster.local":
         text = "Kubernetes has this domain, so Consul's names end in .consul: change them in all callers"
         yield Note(source, key, text)
-    elif key in _SETTINGS and "$" in text_at(value):
-        yield Note(source, key, f"it is a variable whose value the files do not have: set {_SETTINGS[key]}")
-    elif key in _SETTINGS:
+    elif key in CONFIG_SETTINGS and "$" in text_at(value):
+        yield Note(source, key, f"it is a variable whose value the files do not have: set {CONFIG_SETTINGS[key]}")
+    elif key in CONFIG_SETTINGS:
         value = text_at(value).rstrip(".") if key == "domain" else value
-        yield Carried(source, key, {_SETTINGS[key]: in_form_of(_SETTINGS[key], value)})
+        yield from copied(Carried(source, key, {}), CONFIG_SETTINGS[key], value)
     elif _OF_STACK.fullmatch(key):
         text = "the stack configures this itself, with TLS, ACLs and gossip encryption"
         yield Note(source, key, text, needs_action=False)

@@ -84,7 +84,9 @@ def _installs_consul(document: Document, source: Tree) -> bool:
         # A patch of kustomize has only the release's name.
         names.append(document.name)
     elif "helm" in source or "/hashicorp/" in text_at(source, "repoURL"):
-        names += [text_at(source, "path").strip("./"), text_at(source, "repoURL") if "path" in source else ""]
+        # Without a path, the chart is at the top of the repository. A source with only `ref` has files of values.
+        is_ref = "ref" in source and "path" not in source
+        names += [text_at(source, "path").strip("./"), "" if is_ref else text_at(source, "repoURL")]
     return bool(_CHART.fullmatch(next(filter(None, names), "")))
 
 

@@ -12,10 +12,11 @@ from textwrap import indent
 from typing import Any
 
 from consul_cluster.addons.config_entries.stack_entries import unusable_entries
-from consul_cluster.addons.gateways.gateway_entries import unusable_gateways
+from consul_cluster.addons.gateways.gateway_entries import CERTIFICATE_FILES, unusable_gateways
 from consul_cluster.addons.helm_values import counterpart
 from consul_cluster.addons.mesh.mesh_agents import closed_routes
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.consul_versions import dotted
 from consul_cluster.basics.identity import AGENT, PROJECT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.merged_config import refused_configs
@@ -165,6 +166,8 @@ def _explained(problem: Problem, keys: Sequence[str]) -> str:
     text = str(problem._replace(value=NOT_SHOWN, path=path)).removeprefix(f"{PROJECT}:")
     if problem.key in keys:
         return f"left out, because {text}"
+    if (keys[0], problem.key) == ("image", "apiGateways"):
+        return f"image is left out, because API gateways need Consul {dotted(CERTIFICATE_FILES)} or later"
     return f"{keys[0]} is left out, because with it {text}"
 
 

@@ -142,3 +142,13 @@ def test_flags_are_read_in_each_spelling(flags: dict[str, Any], form: str, gap: 
     container = {"command": ["sh", "-c", gap.join(["exec consul agent", *words])]}
     config = agent_config(Document("", "", {}, ""), container, Inventory([]))
     assert config == {name.replace("-", "_"): value for name, value in flags.items()}
+
+
+def test_an_agents_key_becomes_the_same_setting_as_in_the_values() -> None:
+    config = '{"server": true, "telemetry": {"statsd_address": "stats.test:8125"}}'
+    agent = {"image": "hashicorp/consul:1.22.7", "env": [{"name": "CONSUL_LOCAL_CONFIG", "value": config}]}
+    of_agent = Converted(
+        {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": [agent]}}
+    )
+    of_values = Converted({"server": {"extraConfig": config}})
+    assert of_agent.config["metricsSinks"] == of_values.config["metricsSinks"] == {"statsd": "stats.test:8125"}

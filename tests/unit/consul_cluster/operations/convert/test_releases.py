@@ -38,6 +38,9 @@ def argo(chart: str = "consul", **helm: Any) -> dict[str, Any]:
         argo(values="global: {datacenter: ignored}", valuesObject=VALUES, valueFiles=["values.yaml"]),
         argo(values="server: {replicas: 3}", parameters=[{"name": "server.replicas", "value": "5"}]),
         release("argoproj.io", "Application", sources=[{"ref": "own"}, {"chart": "consul", "helm": {"values": TEXT}}]),
+        release(
+            "argoproj.io", "Application", source={"repoURL": "https://a.test/consul-helm", "helm": {"values": TEXT}}
+        ),
         release("argoproj.io", "ApplicationSet", template=argo(values=TEXT)),
         release("helm.cattle.io", "HelmChart", chart="hashicorp/consul", valuesContent=TEXT),
         release(

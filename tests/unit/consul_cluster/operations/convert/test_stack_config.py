@@ -36,8 +36,7 @@ def test_parts_may_come_ahead_of_what_they_need() -> None:
 def test_a_refusal_names_what_is_left_out() -> None:
     config, refused = result(Carried("values", "", {"image": "hashicorp/consul:1.18.0"}), MESH, HTTP, GATEWAY)
     assert ("apiGateways" in config, "image" in config) == (True, False)
-    assert refused["values"].startswith("image is left out")
-    assert "1.19" in refused["values"]
+    assert refused["values"] == "image is left out, because API gateways need Consul 1.19 or later"
 
 
 def test_a_full_list_keeps_what_fits() -> None:
