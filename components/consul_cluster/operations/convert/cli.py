@@ -7,6 +7,11 @@ import typer
 
 from consul_cluster.operations.terminal import errors_presented
 
+_HOW_TO_CLEAR = (
+    "To clear a to do, change the input as it says. The command cannot see work elsewhere, such as a setting: after\n"
+    "that work, remove the named key or object from the input, and keep what the command has printed for it."
+)
+
 
 def convert(
     files: Annotated[
@@ -41,4 +46,5 @@ def convert(
     typer.echo("---\n".join(parts).encode(), nl=False)
     print(report([*skipped, *result.notes]), end="", file=sys.stderr)
     if any(note.needs_action for note in result.notes):
+        print(_HOW_TO_CLEAR, file=sys.stderr)
         raise typer.Exit(3)

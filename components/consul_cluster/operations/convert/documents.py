@@ -29,6 +29,12 @@ from consul_cluster.operations.terminal import OperationError
 KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
 """The names of the file that kustomize reads."""
 
+CONFIG_ENTRY = (
+    "a config entry in Consul's own format is not read: write it in configEntries "
+    "(docs/how-to/addons/intentions.md), or in the gateways' settings (docs/how-to/addons/gateways.md)"
+)
+"""The to do for a file that `consul config write` takes."""
+
 _SEPARATOR = re.compile(r"^(?:---|\.\.\.|%YAML .*|(?:USER-SUPPLIED|COMPUTED) VALUES:)(?: +|$)", re.MULTILINE)
 
 # By what the wrong line has.
@@ -97,7 +103,12 @@ def kustomize_advice(folder: PurePath) -> str:
 
 def read_documents(file: str, content: bytes, namespace: str) -> Iterator[Document | Note]:
     """Yield the documents of a file. Raises OperationError, which quotes nothing: any line may have a secret."""
-    path, text = PurePath(file), _decoded(file, content)
+    path = PurePath(file)
+    if path.suffix == ".hcl":
+        is_entry = re.search(rb'(?im)^"?kind"? *=', content)
+        yield Note(file, "", CONFIG_ENTRY) if is_entry else Note(file, "", "HCL is not read", needs_action=False)
+        return
+    text = _decoded(file, content)
     # JSON may have tabs, and kubectl cannot read it as the first of several YAML documents.
     found = [Document(file, "", data, namespace)] if (data := load_json(text)) else _of_yaml(file, text, namespace)
     for each in found:

@@ -9,8 +9,8 @@ from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.yaml_text import MOST_BYTES
 from consul_cluster.operations.terminal import OperationError
 
-# As in `kubectl apply -f FOLDER`.
-_SUFFIXES = (".yaml", ".yml", ".json")
+# As in `kubectl apply -f FOLDER`. HCL is not converted, but its config entries get a to do.
+_SUFFIXES = (".yaml", ".yml", ".json", ".hcl")
 
 
 def read_files(names: Iterable[str]) -> tuple[dict[str, bytes], list[Note]]:
@@ -36,7 +36,7 @@ def read_files(names: Iterable[str]) -> tuple[dict[str, bytes], list[Note]]:
 
 
 def _listed(folder: Path) -> tuple[list[str], list[Note]]:
-    """Return the YAML and JSON files of a folder, and notes on what is not read."""
+    """Return the YAML, JSON and HCL files of a folder, and notes on what is not read."""
     entries = sorted(folder.iterdir())
     if any(each.name in KUSTOMIZATIONS for each in entries):
         raise OperationError(f"{folder} has a kustomization: {kustomize_advice(folder)}")

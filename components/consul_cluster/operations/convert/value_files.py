@@ -6,9 +6,10 @@ from collections.abc import Iterator, Sequence
 from pathlib import PurePath
 from typing import NamedTuple
 
+from consul_cluster.addons.config_entries.names import KINDS
 from consul_cluster.addons.helm_values import CHART_SECTIONS, HELM_VALUES
 from consul_cluster.operations.convert.chart_defaults import UNSET, is_whole_chart
-from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.documents import CONFIG_ENTRY, Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.releases import ReleaseValues
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, merged, text_at
@@ -68,7 +69,7 @@ def value_files(documents: Sequence[Document]) -> Iterator[ValueFile | Note]:
             if not _is_certain(file):
                 text = "read as values of Consul's chart: if they are another chart's, do not pass the file"
                 yield Note(name, "", text, needs_action=False)
-            ignored = of_bitnami if for_hashicorp else []
+            ignored = sorted(file.values.keys() - _HASHICORP_SECTIONS) if for_hashicorp else []
             yield from (Note(name, key, "HashiCorp's chart ignores this key", needs_action=False) for key in ignored)
             yield file._replace(values={key: each for key, each in file.values.items() if key not in ignored})
 
@@ -90,6 +91,8 @@ def _own_values(document: Document) -> Iterator[ValueFile | Note]:
             yield Note(file, key, _RENDER if annotated else "it belongs to the parent chart: keep it there", annotated)
     elif isinstance(document, ReleaseValues) or _fits_chart(data):
         yield ValueFile(document, data, prefix)
+    elif "Kind" in data or text_at(data, "kind") in KINDS:
+        yield Note(file, "", CONFIG_ENTRY)
     elif _has_annotations(data):
         yield Note(file, "", _RENDER)
     elif _has_telling_key(data) or (_mostly_known(data) and not _has_other_image(data)):

@@ -1,6 +1,7 @@
 """The command as people call it, and the secrets that it must not print."""
 
 import re
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -37,6 +38,22 @@ def test_a_to_do_has_its_exit_code() -> None:
     assert result.exit_code == 3
     assert "storageClass: fast" in result.stdout
     assert "server.replicas" in result.stderr
+    assert "To clear a to do" in result.stderr
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "exit_code"),
+    [
+        ("a.hcl", 'Kind = "service-defaults"\nName = "a"', 3),
+        ("a.json", '{"Kind": "service-defaults", "Name": "a"}', 3),
+        ("a.hcl", 'path "a" {\n  kind = "b"\n}', 0),
+    ],
+)
+def test_a_config_entry_in_consuls_format_is_a_to_do(name: str, text: str, exit_code: int, tmp_path: Path) -> None:
+    (tmp_path / name).write_text(text)
+    result = convert(tmp_path)
+    assert (result.exit_code, name in result.stderr) == (exit_code, True)
+    assert ("configEntries" in result.stderr, "To clear" in result.stderr) == (bool(exit_code), bool(exit_code))
 
 
 @pytest.mark.parametrize(

@@ -46,6 +46,9 @@ INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"
         ("localConfig: {performance: {raft_multiplier: 3}, ui: true, server: true}", {"raftMultiplier": 3}),
         ("ui: {metrics: {enabled: true, baseURL: 'http://a.b:9090'}}", {"uiMetricsUrl": "http://a.b:9090"}),
         ("ui: {service: {type: NodePort, nodePort: {http: 30085}}}", {"uiServiceType": "NodePort"}),
+        ("replicas: 5\nconfigmap: {client_addr: 0.0.0.0, log_json: true}", {"serverReplicas": 5, "logJson": True}),
+        ("server: {extraConfig: {telemetry: {prometheus_retention_time: 1h}}}", {}),
+        ("server: {bootstrapExpect: 5}\nclient: {join: null}\nacls: {enabled: true}", {"serverReplicas": 5}),
         ("service: {type: LoadBalancer}", {"uiServiceType": "LoadBalancer"}),
         (
             "ui: {service: {type: LoadBalancer, annotations: 'a.io/internal: true'}}",
@@ -130,6 +133,11 @@ def test_a_copy_of_the_charts_file_needs_no_action_for_its_image_and_replicas() 
     values = {"global": {"image": "consul:1.9.0", "imageK8S": "k8s:1"}, "server": {"replicas": 1}}
     assert not Converted(values | sections, production=True).to_do
     assert "global.image" in Converted(values).to_do
+
+
+def test_a_node_port_gets_no_command() -> None:
+    (note,) = (each for each in Converted("service: {type: NodePort, nodePort: 30085}").notes if "Port" in each.key)
+    assert note.text == "no setting fixes the UI's node port, so Kubernetes chooses one"
 
 
 def test_callers_always_learn_of_tls_and_acls() -> None:
