@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from functools import cache
 
 from consul_cluster.addons.catalog.annotation_rules import (
@@ -50,11 +50,18 @@ _ADVICE = (
         "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
         False,
     ),
+    ("consul-sidecar-(cpu|memory)", "it sizes a container of the chart that the pods do not have here", False),
     ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
     ("", "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md", True),
 )
 
 _ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT), str(OUTBOUND_PORT))
+
+_CLOSED = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
+_SECOND_PORT = (
+    f"remove the other ports from this Service. Add each to {PORT} and to its callers' upstreams, or open it and give "
+    "it a Service of its own (docs/how-to/addons/ports.md)"
+)
 
 
 def removal_note(document: Document, key: str, value: str, *, is_read: bool) -> Note:
@@ -115,14 +122,13 @@ def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
 def _open_ports(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Note]:
     template = pod_of(pod.document.data)
     opened = [port_number(template, item) or item for item in re.findall(r"[^\s,]+", text_at(old, OPEN_PORTS))]
-    closed = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
     # Metrics at the service's own port must not open a way around its intentions.
     for name, kept_closed in (("transparent-proxy-exclude-inbound-ports", ()), ("service-metrics-port", pod.ports)):
         for port in (port_number(template, item) for item in items_of(old, name)):
             if port in opened:
                 continue
             if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) >= len(OPEN_PORT_NAMES) or OPEN_PORTS in old:
-                yield Note(pod.document.source, CHART + name, closed)
+                yield Note(pod.document.source, CHART + name, _CLOSED)
             else:
                 opened.append(port)
     yield "open-ports", ", ".join(opened)
@@ -131,18 +137,30 @@ def _open_ports(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | No
         text = f"the port is closed: write {STATUS_PORT} for Envoy's metrics, or list the application's in {OPEN_PORTS}"
         yield Note(pod.document.source, "prometheus.io/port", text)
     if not pod.transparent:
-        yield Note(pod.document.source, "", closed, needs_action=False)
+        yield Note(pod.document.source, "", _CLOSED, needs_action=False)
     for service in pod.services:
-        targets = {port_number(template, port) for port in target_ports(service)} - {*opened}
-        if targets and text_at(service.data, "spec", "type") in ("LoadBalancer", "NodePort"):
-            yield Note(service.source, "spec.type", closed)
-        if pod.ports and targets - {*pod.ports}:
-            yield Note(
-                service.source, "spec.ports", "a port is not in the mesh: add or open it (docs/how-to/addons/ports.md)"
-            )
-        if targets and pod.ports and text_at(service.data, "spec", "clusterIP") == "None":
-            text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
-            yield Note(service.source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
+        yield from _service_notes(service, pod, opened, mesh)
+
+
+def _service_notes(service: Document, pod: MeshPod, opened: Sequence[str], mesh: Mesh) -> Iterator[Note]:
+    """Yield which calls to the ports of a Service do not arrive."""
+    source, spec = service.source, map_at(service.data, "spec")
+    targets = {port_number(pod_of(pod.document.data), port) for port in target_ports(service)}
+    closed, is_headless = targets - {*opened}, text_at(spec, "clusterIP") == "None"
+    if closed and text_at(spec, "type") in ("LoadBalancer", "NodePort"):
+        yield Note(source, "spec.type", _CLOSED)
+    if closed and spec.get("externalIPs"):
+        yield Note(source, "spec.externalIPs", _CLOSED)
+    if not pod.ports:
+        return
+    if closed - {*pod.ports}:
+        yield Note(source, "spec.ports", f"a port is not in the mesh: {_SECOND_PORT}")
+    elif targets & {*pod.ports} and targets != {pod.ports[0]} and not is_headless:
+        text = f"a transparent proxy reaches only the pod's first port: {_SECOND_PORT}"
+        yield Note(source, "spec.ports", text, needs_action=mesh.has_transparent)
+    if closed and is_headless:
+        text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
+        yield Note(source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 
 def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:

@@ -28,6 +28,11 @@ class MeshPod:
         """Return the pods' annotations, as the files have them."""
         return map_at(pod_of(self.document.data), "metadata", "annotations")
 
+    @property
+    def upstreams(self) -> list[str]:
+        """Return the names of the services that the pods list."""
+        return [re.split("[.: ]", item)[0] for item in items_of(self.annotations, "connect-service-upstreams")]
+
 
 class Mesh:
     """The pods of the mesh: by their workload, by each of their names in Consul, and by their Services."""
@@ -40,8 +45,8 @@ class Mesh:
         for pod in self.pods:
             for name in dict.fromkeys(pod.names):
                 self.by_name.setdefault(name, []).append(pod)
-        upstreams = (item for pod in self.pods for item in items_of(pod.annotations, "connect-service-upstreams"))
-        self.upstreams = {re.split("[.: ]", item)[0] for item in upstreams}
+        self.upstreams = {name for pod in self.pods for name in pod.upstreams}
+        self.has_transparent = any(pod.transparent for pod in self.pods)
 
 
 def account_of(pod: Tree) -> str:

@@ -7,7 +7,7 @@
 5. Join the parts of the settings. A part that the preview would refuse becomes a note.
 """
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from consul_cluster.addons.gateways.names import gateway_service
@@ -29,9 +29,15 @@ from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, 
 from consul_cluster.operations.convert.plain_objects import convert_object
 from consul_cluster.operations.convert.releases import unwrapped
 from consul_cluster.operations.convert.rule_placement import missing_calls, place_rules
+from consul_cluster.operations.convert.service_calls import misdirected_calls
 from consul_cluster.operations.convert.stack_config import stack_config
 from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, map_at, text_at
 from consul_cluster.operations.terminal import OperationError
+
+_UNRESERVED = (
+    "its ConfigMap is left out, because it has no effect unless serviceLogins has its names: write the rule in "
+    "configEntries, or divide the services among several stacks"
+)
 
 
 class Conversion(NamedTuple):
@@ -58,12 +64,23 @@ def converted(
     first = [Carried("--production", "", {"environment": "production" if production else "development"})]
     if storage_class:
         first.append(Carried("--storage-class", "", {"storageClass": storage_class}))
-    if any(AGENT in list_at(part.settings, "clientNamespaces") for part in parts):
+    if _uses_default_namespace(parts):
         first.append(Carried("", "", {"namespace": PROJECT}, [f"# Applications use the namespace {AGENT}."]))
     settings, refused = stack_config([*first, *parts])
+    lost = {(note.source, note.key) for note in refused}
     # Several workloads may need the same new ServiceAccount.
-    manifests = dict.fromkeys(each.text for each in outcomes if isinstance(each, Manifest))
+    manifests: dict[str, None] = {}
+    for text, needs in (each for each in outcomes if isinstance(each, Manifest)):
+        if needs and (needs.source, needs.key) in lost:
+            refused.append(Note(needs.source, "", _UNRESERVED))
+        else:
+            manifests[text] = None
     return Conversion(settings, [*manifests], [*(each for each in outcomes if isinstance(each, Note)), *refused])
+
+
+def _uses_default_namespace(outcomes: Iterable[Outcome]) -> bool:
+    """Return whether applications are in the namespace that the stack has by default."""
+    return any(AGENT in list_at(each.settings, "clientNamespaces") for each in outcomes if isinstance(each, Carried))
 
 
 def _read(files: Mapping[str, bytes], namespace: str) -> Iterator[Document | Note]:
@@ -91,18 +108,23 @@ def _convert_objects(everything: Inventory, agent_files: Sequence[Document], val
     inventory = Inventory([each for each in everything.objects if each not in old])
     mesh = Mesh(inventory, values)
     gateways = [each for each in inventory.objects if is_consul_gateway(each, inventory)]
-    domains = [text_at(each.settings, "domain") for each in of_old if isinstance(each, Carried)]
-    domains += [text_at(values, "global", "domain"), text_at(values, "domain")]
-    old_names = OldNames.of(inventory, mesh, {*old, *gateways}, domains)
+    old_settings = [each.settings for each in of_old if isinstance(each, Carried)]
+    of_bitnami = {"domain": values.get("domain"), "datacenter": values.get("datacenterName")}
+    old_names = OldNames.of(inventory, mesh, {*old, *gateways}, [*old_settings, map_at(values, "global"), of_bitnami])
+    outcomes: list[Outcome] = []
     for document in (each for each in inventory.objects if not each.group.endswith(CHART_GROUP)):
         if _serves_chart(document, inventory):
-            yield from _gateway_api_notes(document, inventory)
+            outcomes += _gateway_api_notes(document, inventory)
         else:
-            yield from convert_object(document, inventory, mesh, old_names, values)
-    yield from _convert_rules(inventory, gateways, mesh, values)
+            outcomes += convert_object(document, inventory, mesh, old_names, values)
+    yield from outcomes
+    is_taken = _uses_default_namespace(outcomes) or any("namespace" in each for each in old_settings)
+    yield from _convert_rules(inventory, gateways, mesh, values, PROJECT if is_taken else AGENT)
 
 
-def _convert_rules(inventory: Inventory, gateways: Sequence[Document], mesh: Mesh, values: Tree) -> Iterator[Outcome]:
+def _convert_rules(
+    inventory: Inventory, gateways: Sequence[Document], mesh: Mesh, values: Tree, namespace: str
+) -> Iterator[Outcome]:
     """Yield the outcomes of the custom resources and of the Gateways, which depend on each other."""
     resources = [each for each in inventory.objects if each.group.endswith(CHART_GROUP)]
     new_names = {each.name: gateway_service(gateway_name(each)) for each in gateways}
@@ -110,12 +132,13 @@ def _convert_rules(inventory: Inventory, gateways: Sequence[Document], mesh: Mes
     yield from (each for each in found if isinstance(each, Note))
     rules = [each for each in found if isinstance(each, Rule)]
     guards = ServiceGuards(resources, rules)
-    routed = [*convert_gateways(gateways, inventory, mesh, guards, values)]
+    routed = [*convert_gateways(gateways, inventory, mesh, guards, values, namespace=namespace)]
     settings = [each.settings for each in routed if isinstance(each, Carried)]
     targets = (text_at(name) for keys, name in leaves(settings, in_lists=True) if keys[-1:] == ("service",))
     public = {*guards.reached(targets)}
     yield from place_rules(rules, mesh, public)
     yield from routed
+    yield from misdirected_calls(rules, mesh)
     has_acls = flag_at(values, "global", "acls", "manageSystemACLs")
     # Without values, rules suggest that ACLs are on.
     yield from missing_calls(rules, mesh, public, were_open=not has_acls and (bool(values) or not rules))

@@ -6,10 +6,11 @@ from typing import Any, NamedTuple
 from pydantic.alias_generators import to_snake
 
 from consul_cluster.addons.config_entries.names import INTENTIONS, KINDS
+from consul_cluster.addons.syncs.program.teams.checks import ignored_options
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
-from consul_cluster.operations.convert.trees import Keys, Tree, leaves, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import Keys, Tree, at, leaves, list_at, map_at, text_at
 
 _PEERS = (
     "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"
@@ -74,6 +75,12 @@ _OMITTED = {
     for key in keys.split()
 }
 
+# The omitted options that `ignored_options` judges.
+_CHECKED = (
+    *("mode", "mutualTLSMode", "expose.checks"),
+    *("transparentProxy.dialedDirectly", "transparentProxy.outboundListenerPort"),
+)
+
 
 class Rule(NamedTuple):
     """A config entry, and the custom resource from which it comes."""
@@ -108,8 +115,7 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
         yield Note(source, str(error), f"the rule is left out, because {cause}: correct or remove this key")
         return
     for keys in omitted:
-        usual = text_at(document.data, *keys) in ("strict", "transparent")
-        yield Note(source, ".".join(keys), _OMITTED[keys[-1]], needs_action=not usual)
+        yield from _omission_notes(document, keys)
     for key in ("labels", "annotations"):
         if map_at(document.data, "metadata", key):
             yield Note(source, f"metadata.{key}", "a rule has no labels or annotations", needs_action=False)
@@ -120,6 +126,17 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
     if any("JWT" in keys for keys, _ in leaves(body, in_lists=True)):
         yield Note(source, "", "its JWT needs a jwt-provider in configEntries (docs/how-to/addons/intentions.md)")
     yield Rule(document, {"Kind": kind, "Name": name, **body})
+
+
+def _omission_notes(document: Document, keys: Keys) -> Iterator[Note]:
+    """Yield why a key is not in the entry. Only a value that asks for something needs action."""
+    source, path, option = document.source, ".".join(keys), {keys[-1]: at(document.data, *keys)}
+    ignored = [*ignored_options(option)]
+    yield from (Note(source, path, f"left out, because {text}") for text in ignored)
+    if any(value not in (False, []) and ".".join(each) not in _CHECKED for each, value in leaves(option)):
+        yield Note(source, path, _OMITTED[keys[-1]])
+    elif not ignored:
+        yield Note(source, path, "left out, because it changes nothing here", needs_action=False)
 
 
 def services_of(entry: Tree) -> set[str]:

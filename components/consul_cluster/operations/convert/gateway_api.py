@@ -22,7 +22,7 @@ from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, m
 # What the setting can express, as PATH=VALUE.
 _OF_GATEWAY = re.compile(
     r"gatewayClassName=|listeners\.\d+\.((name|port|protocol|hostname)=|allowedRoutes\.namespaces\.from=(All|Same)"
-    r"|tls\.(mode=Terminate|certificateRefs\.0\.))"
+    r"|tls\.(mode=Terminate|certificateRefs\.0\.))|infrastructure\.labels\."
 )
 _OF_RULE = re.compile(
     r"name=|backendRefs\.0\.((name|namespace|port|group)=|kind=Service|weight=[1-9])"
@@ -47,13 +47,21 @@ class _Context:
     policies: Attached
     mesh: Mesh
     guards: ServiceGuards
+    namespace: str
 
 
 def convert_gateways(
-    gateways: Sequence[Document], inventory: Inventory, mesh: Mesh, guards: ServiceGuards, values: Tree
+    gateways: Sequence[Document],
+    inventory: Inventory,
+    mesh: Mesh,
+    guards: ServiceGuards,
+    values: Tree,
+    *,
+    namespace: str,
 ) -> Iterator[Outcome]:
-    """Yield a part of the setting for each listener that has routes, and that loses no guard."""
-    context = _Context(attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs"), mesh, guards)
+    """Yield a part of the setting for each listener that has routes and loses no guard. `namespace` is the stack's."""
+    routes, policies = attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs")
+    context = _Context(routes, policies, mesh, guards, namespace)
     first = {gateway_name(each): each for each in reversed(gateways)}
     for gateway in gateways:
         source, name = gateway.source, gateway_name(gateway)
@@ -74,8 +82,9 @@ def _gateway_notes(gateway: Document) -> Iterator[Note]:
     source, manual = gateway.source, "docs/how-to/addons/gateways.md"
     for path in _others(at(gateway.data, "spec"), _OF_GATEWAY):
         yield Note(source, f"spec.{path}", f"apiGateways has no such key: see {manual}")
-    for key in (key for key in ("labels", "annotations") if at(gateway.data, "metadata", key)):
-        yield Note(source, f"metadata.{key}", "a gateway has no labels or annotations", needs_action=False)
+    for key in ("metadata.labels", "metadata.annotations", "spec.infrastructure.labels"):
+        if at(gateway.data, *key.split(".")):
+            yield Note(source, key, "a gateway has no labels or annotations", needs_action=False)
     for key in (key for key in map_at(gateway.data, "metadata", "annotations") if not _OF_TOOLS.match(key)):
         yield Note(source, key, f"if the gateway's Service needs this annotation, set serviceMetadata ({manual})")
 
@@ -141,7 +150,11 @@ def _listener(gateway: Document, key: str, listener: Tree, service_type: str, co
     new: Tree = {"port": at(listener, "port"), **({"service": targets[0]["service"]} if tcp else {"routes": targets})}
     for certificate in list_at(listener, "tls", "certificateRefs")[:1]:
         new["tlsSecret"] = text_at(certificate, "name")
-        yield Note(source, f"{key}.tls", "the gateway runs in the cluster's namespace: copy the Secret there")
+        text = f"the gateway reads its Secret in the cluster's namespace, {context.namespace}"
+        if (text_at(certificate, "namespace") or gateway.namespace) == context.namespace:
+            yield Note(source, f"{key}.tls", text, needs_action=False)
+        else:
+            yield Note(source, f"{key}.tls", f"{text}: copy it there, and then write that namespace in certificateRefs")
     text = f"the Service is consul-{name}-gateway in the cluster's namespace, and may call the services of its routes"
     yield Note(source, "", text, needs_action=False)
     settings: Tree = {"apiGateways": {name: {"serviceType": service_type, "listeners": [new]}}}

@@ -5,16 +5,16 @@ A note names the place, and never quotes a value: an address may be part of a se
 
 import re
 from base64 import b64decode
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Self
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, TRANSPARENT
 from consul_cluster.operations.convert.chart_pods import CHART, Mesh, target_ports
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
-from consul_cluster.operations.convert.outcomes import Note
+from consul_cluster.operations.convert.outcomes import Carried, Note
 from consul_cluster.operations.convert.trees import Keys, Tree, flag_at, leaves, list_at, map_at, text_at
 
 # A JSON patch writes ~1 for a slash, and a parameter of Helm escapes the dots.
@@ -44,11 +44,16 @@ _API = (
     "Consul's API has another address, with TLS and ACLs: use the output clientAddress, the CA and a token, and add "
     "the caller to clientNamespaces (docs/reference/outputs.md)"
 )
-_DNS = "pods do not resolve Consul's names by default: set clusterDns (docs/how-to/addons/dns.md), or call a Service"
+_DNS = (
+    "clusterDns lets pods resolve this name, if the new cluster has what it names. Check that the value fits your "
+    "Kubernetes, and that CoreDNS has no other block for the domain (docs/how-to/addons/dns.md)"
+)
+_DNS_COMMENT = "# On AKS and k3s, write coredns-custom. On GKE and OpenShift, write manual: docs/how-to/addons/dns.md"
+_OTHER_ZONE = "even with clusterDns, pods resolve only the names of the stack's domain and datacenter: change this name"
 _MESH = "this name does not lead through the mesh: call the service by its Service, or as an upstream at 127.0.0.1"
 _CHART_NAMES = (
-    "it uses the chart's variables or virtual names: call a listed upstream at 127.0.0.1:PORT, and others by their "
-    "Service"
+    "the chart's variables are not set, and virtual names work only between a transparent proxy and a service of the "
+    "mesh: pass both workloads, or call a listed upstream at 127.0.0.1:PORT, and others by their Service"
 )
 _GATEWAY = "it leads to the chart's gateway: use the Service consul-NAME-gateway in the cluster's namespace"
 
@@ -58,19 +63,35 @@ class OldNames:
     """The names by which callers reach the old cluster."""
 
     domains: Collection[str]
+    zones: Collection[str]
+    """The endings of the names that the new cluster resolves too."""
+    transparent: Collection[Document]
+    """The workloads with a transparent proxy, and the other objects of namespaces whose pods all have one."""
     services: Collection[tuple[str, str]]
     gateways: Collection[tuple[str, str]]
     in_mesh: Collection[str]
     port_is_consuls: bool
 
     @classmethod
-    def of(cls, inventory: Inventory, mesh: Mesh, old: Collection[Document], domains: Collection[str]) -> Self:
-        """Return the names. `old` has the old cluster's objects and Gateways, and `inventory` has the others."""
+    def of(cls, inventory: Inventory, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> Self:
+        """Return the names. `old` has the old cluster's objects and Gateways, and `inventory` has the others.
+
+        `configs` may have the keys `domain` and `datacenter`.
+        """
+        domains, datacenters = (
+            [*filter(None, (text_at(each, key) for each in configs))] for key in ("domain", "datacenter")
+        )
+        domain = next((each for each in domains if each != "cluster.local"), "consul")
+        pods = {pod.document for pod in mesh.pods if pod.transparent or TRANSPARENT in text_at(pod.annotations, MESH)}
+        others = {each.namespace for each in inventory.objects if pod_of(each.data) and each not in pods}
+        namespaces = {each.namespace for each in pods} - others
         ports = {port for each in inventory.objects if each.is_service for port in target_ports(each)}
         for container in (found for each in inventory.objects for found in containers_of(pod_of(each.data))):
             ports |= {text_at(port, "containerPort") for port in list_at(container, "ports")}
         return cls(
-            {"consul", "cluster.local", *filter(None, domains)},
+            {"consul", "cluster.local", *domains},
+            {domain, f"{[*datacenters, 'dc1'][0]}.{domain}"},
+            pods | {each for each in inventory.objects if each.namespace in namespaces},
             {(each.namespace, each.name) for each in old if each.is_service},
             {(each.namespace, each.name) for each in old if each.kind == "Gateway"},
             mesh.by_name,
@@ -108,27 +129,38 @@ def _keeps_chart_out(data: Tree, keys: Keys) -> bool:
     return keys[-1] == CHART_INJECT and MESH in annotations and not flag_at(annotations, CHART_INJECT)
 
 
-def old_addresses(document: Document, old: OldNames) -> Iterator[Note]:
-    """Yield a note for each value with which a caller reaches the old cluster."""
+def old_addresses(document: Document, old: OldNames) -> Iterator[Note | Carried]:
+    """Yield a note for each value with which a caller reaches the old cluster, and `clusterDns` if that helps."""
     domains = "|".join(map(re.escape, sorted(old.domains)))
     kinds = "service|node|query|connect|ingress|virtual"
-    names = re.compile(rf"(?<![\w-])([\w-]*)\.({kinds})(?:\.(?!svc\.)[\w-]+){{0,6}}?\.(?:{domains})(?![\w-]|\.\w)")
+    names = re.compile(rf"(?<![\w-])([\w-]*)\.({kinds})\.((?:(?!svc\.)[\w-]+\.){{0,6}}?(?:{domains}))(?![\w-]|\.\w)")
     for place, line in _lines(document):
         found = [_CHART_NAMES] if re.search("_CONNECT_SERVICE_(HOST|PORT)", line) else []
-        for name, kind in names.findall(line):
-            found.append(_CHART_NAMES if kind == "virtual" else _MESH if name in old.in_mesh else _DNS)
+        found += [_name_advice(document, name, kind, zone, old) for name, kind, zone in names.findall(line)]
         for name, namespace, _ in _HOST.findall(line):
             service = (namespace or document.namespace, name)
             found += [_API] if service in old.services or _CHART_SERVICE.fullmatch(name) else []
             found += [_GATEWAY] if service in old.gateways else []
         is_port = _PLAIN_PORT.search(line) and (old.port_is_consuls or "consul" in line.lower())
         found += [_API] if is_port or _API_FORMS.search(line) else []
-        yield from (Note(document.source, place, text) for text in found)
+        yield from (Note(document.source, place, text, needs_action=text != _DNS) for text in found)
+        if _DNS in found:
+            yield Carried(document.source, place, {"clusterDns": "coredns"}, [_DNS_COMMENT])
     for variable in (each for container in containers_of(pod_of(document.data)) for each in list_at(container, "env")):
         name, origin = text_at(variable, "name"), map_at(variable, "valueFrom")
         # The node's address is wrong for sure. A value from another object may be right.
         if origin and re.search("CONSUL.*(ADDR|HOST|URL)", name):
             yield Note(document.source, name, _API, needs_action="fieldRef" in origin)
+
+
+def _name_advice(caller: Document, name: str, kind: str, zone: str, old: OldNames) -> str:
+    """Return what becomes of a name such as NAME.service.consul."""
+    if kind == "virtual":
+        works = zone in old.zones and name in old.in_mesh and caller in old.transparent
+        return _DNS if works else _CHART_NAMES
+    if name in old.in_mesh or kind in ("connect", "ingress"):
+        return _MESH
+    return _DNS if zone in old.zones else _OTHER_ZONE
 
 
 def _lines(document: Document) -> Iterator[tuple[str, str]]:

@@ -24,9 +24,10 @@ class Carried(NamedTuple):
 
 
 class Manifest(NamedTuple):
-    """An object to print."""
+    """An object to print. If it `needs` a part of the settings, it is left out with that part."""
 
     text: str
+    needs: Carried | None = None
 
 
 Outcome = Note | Carried | Manifest

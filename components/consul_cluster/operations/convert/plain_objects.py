@@ -130,7 +130,8 @@ def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Out
     data["spec"].pop("serviceAccount", None)
     data["spec"]["serviceAccountName"] = name
     text = f"the pods get the ServiceAccount with their service's name: give it any roles and pull secrets of {old}"
-    yield Note(document.source, "serviceAccountName", text, needs_action=old != "default")
+    to_do = "" if old == "default" else f", and then write serviceAccountName: {name} in the input"
+    yield Note(document.source, "serviceAccountName", text + to_do, needs_action=bool(to_do))
     if not inventory.find("ServiceAccount", name, document.namespace):
         yield Manifest(dump(document.neighbor("ServiceAccount", name)))
 
@@ -160,6 +161,5 @@ def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:
             if "value" in dict(secrets_in(variable)):
                 del variable["value"]
                 variable["valueFrom"] = {"secretKeyRef": {"name": secret, "key": name}}
-                yield Note(
-                    document.source, name, f"a secret is never printed: create the Secret {secret} with these keys"
-                )
+                text = f"a secret is never printed: create the Secret {secret} with these keys"
+                yield Note(document.source, name, f"{text}, and then copy the printed valueFrom to the input")

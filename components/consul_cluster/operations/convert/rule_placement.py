@@ -1,21 +1,21 @@
 """Put each rule into a team's ConfigMap if docs/how-to/addons/team-rules.md allows it, or else into `configEntries`."""
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from consul_cluster.addons.catalog.annotation_rules import MESH
-from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, SERVICE_KINDS
+from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 from consul_cluster.addons.syncs.program.teams.checks import Team, belongs_to, value_problems
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
-from consul_cluster.operations.convert.chart_pods import Mesh, MeshPod, items_of, target_ports
+from consul_cluster.operations.convert.chart_pods import Mesh, MeshPod, target_ports
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, list_at, merged, text_at
 from consul_cluster.operations.convert.yaml_text import dump
 
-# Resolvers, splitters and routers can define a service that has no pods.
-_ROUTING = SERVICE_KINDS[1:]
+ROUTING = SERVICE_KINDS[1:]
+"""Resolvers, splitters and routers can define a service that has no pods."""
 
 
 def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterator[Outcome]:
@@ -32,6 +32,9 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         pods = [pod for name in sorted(named) for pod in mesh.by_name.get(name, ()) if pod.ports[1:] or pod.names[1:]]
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
         yield from (Note(document.source, "", f"it would not work: {text}") for text in value_problems(entry))
+        if names := ", ".join(_without_http(entry, last)):
+            text = f"Consul refuses it unless the protocol is HTTP: pass or write a ServiceDefaults for {names}"
+            yield Note(document.source, "", text)
         if document in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
             text = "it belongs in the stack's configEntries, because a team cannot own it (docs/how-to/convert.md)"
@@ -41,11 +44,12 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
             text = "its name is reserved for this namespace: check that no other namespace runs this service"
             yield Note(document.source, "", text, needs_action=False)
         logins = [f"{document.namespace}/{name}" for name in sorted(services_of(entry))]
-        yield Carried(document.source, "", {"teamRules": True, "serviceLogins": logins})
+        reservation = Carried(document.source, " ".join(logins), {"teamRules": True, "serviceLogins": logins})
+        yield reservation
         config_map = document.neighbor("ConfigMap", f"{entry['Name']}-{entry['Kind']}")
         labelled = merged(config_map, {"metadata": {"labels": {RULES_LABEL: "true"}}})
         data = {f"{entry['Kind']}.json": json.dumps(entry, indent=2) + "\n"}
-        yield Manifest(dump(labelled | {"data": data}, document.comments))
+        yield Manifest(dump(labelled | {"data": data}, document.comments), needs=reservation)
 
 
 def missing_calls(rules: Sequence[Rule], mesh: Mesh, public: set[str], *, were_open: bool) -> Iterator[Note]:
@@ -65,9 +69,20 @@ def missing_calls(rules: Sequence[Rule], mesh: Mesh, public: set[str], *, were_o
             yield Note(source, "", text, needs_action=may_serve)
         elif called.isdisjoint((name, ANY_SERVICE)):
             yield Note(source, "", f"no intention in the files allows calls to it{advice}", were_open)
-        calls = not pod.ports or items_of(pod.annotations, "connect-service-upstreams")
+        calls = not pod.ports or pod.upstreams
         if were_open and calls and calling.isdisjoint((name, ANY_SERVICE)):
             yield Note(source, "", f"no intention in the files allows its calls{advice}")
+
+
+def _without_http(entry: Tree, rules: Mapping[tuple[str, str], Rule]) -> Iterator[str]:
+    """Yield the services whose HTTP requests an entry reads, although the rules give them no such protocol."""
+    reads_http = any(list_at(each, "Permissions") for each in list_at(entry, "Sources"))
+    if reads_http or entry["Kind"] in ("service-router", "service-splitter"):
+        for name in sorted(services_of(entry)):
+            own, shared = rules.get(("service-defaults", name)), rules.get((PROXY_DEFAULTS, "global"))
+            protocol = text_at(own and own.entry, "Protocol") or text_at(shared and shared.entry, "Config", "protocol")
+            if protocol.lower() not in ("http", "http2", "grpc"):
+                yield name
 
 
 def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
@@ -87,7 +102,7 @@ def _owners(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> dict[str, set[str
         owners.setdefault(pod.names[0], set()).add(pod.document.namespace)
     namespaces = {pod.document.namespace for pod in pods}
     for document, entry in rules:
-        if entry["Kind"] in _ROUTING and document.namespace in namespaces and len(services_of(entry)) > 1:
+        if entry["Kind"] in ROUTING and document.namespace in namespaces and len(services_of(entry)) > 1:
             owners.setdefault(text_at(entry, "Name"), {document.namespace})
     return owners
 
@@ -106,6 +121,6 @@ def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[
         unvisited.setdefault(text_at(rule.entry, "Name"), []).append(rule)
     # The loop also visits the rules that it appends.
     for _, entry in found:
-        if entry["Kind"] in _ROUTING or any(list_at(each, "Permissions") for each in list_at(entry, "Sources")):
+        if entry["Kind"] in ROUTING or any(list_at(each, "Permissions") for each in list_at(entry, "Sources")):
             found += [rule for name in services_of(entry) for rule in unvisited.pop(name, ())]
     return {rule.document for rule in found}

@@ -71,9 +71,11 @@ def test_annotations_without_their_switch_need_the_values() -> None:
 @pytest.mark.parametrize(
     ("value", "advice"),
     [
-        ("db.service.consul", "clusterDns"),
-        ("url: pg://v2.db.service.west.consul:5432/a", "clusterDns"),
-        ("db.query.registry", "clusterDns"),
+        ("db.service.consul", "even with clusterDns"),
+        ("url: pg://v2.db.service.west.consul:5432/a", "even with clusterDns"),
+        ("db.service.west.registry", "even with clusterDns"),
+        ("db.connect.registry", "through the mesh"),
+        ("db.virtual.registry", "virtual names"),
         ("http://web.service.consul", "through the mesh"),
         ("http://web.virtual.consul", "virtual names"),
         ("$(WEB_CONNECT_SERVICE_HOST)", "variables"),
@@ -113,7 +115,7 @@ def test_an_address_in_a_secret_is_named_and_not_quoted() -> None:
     url = "pg://a:hunter2@hidden.service.consul"
     secret = config_map(b64encode(url.encode()).decode()) | {"kind": "Secret"}
     for result in (Converted(secret), Converted(pod(container={"env": [{"name": "DB", "value": url}]}))):
-        assert "clusterDns" in result.to_do
+        assert result.config["clusterDns"] == "coredns"
         assert ("hunter2" in result.printed, "hidden" in result.printed) == (False, False)
 
 
@@ -124,8 +126,22 @@ def test_an_address_in_a_secret_is_named_and_not_quoted() -> None:
     st.sampled_from(["", ":80", "/a", '"}', ".", " b"]),
 )
 def test_a_name_of_consul_is_found_in_any_text(head: str, name: str, tail: str) -> None:
-    assert "clusterDns" in Converted(config_map(f"{head}{name}.consul{tail}")).to_do
-    assert Converted(config_map(f"{head}{name}.consulting{tail}")).to_do == ""
+    found, other = (Converted(config_map(f"{head}{name}.{domain}{tail}")) for domain in ("consul", "consulting"))
+    assert (found.config["clusterDns"], found.to_do, "data.place" in found.printed) == ("coredns", "", True)
+    assert ("clusterDns" in other.printed, other.to_do) == (False, "")
+
+
+@pytest.mark.parametrize("name", ["db.query.registry", "db.service.west.registry", "web.virtual.registry"])
+def test_a_name_that_works_with_cluster_dns_sets_it(name: str) -> None:
+    result = Converted(ACLS, "global: {domain: registry, datacenter: west}", pod(), config_map(name))
+    assert (result.config["clusterDns"], result.to_do) == ("coredns", "")
+
+
+def test_a_virtual_name_needs_a_transparent_caller() -> None:
+    caller = pod("b", {"args": ["web.virtual.consul"]}, transparent_proxy="false")
+    result = Converted(ACLS, pod(), caller, config_map("web.virtual.consul"))
+    assert [each in result.to_do for each in ("Pod/b", "ConfigMap/a")] == [True, True]
+    assert "clusterDns" not in result.config
 
 
 def test_a_name_in_upper_case_is_converted() -> None:
