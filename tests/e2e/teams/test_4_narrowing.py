@@ -29,7 +29,7 @@ def test_no_forbidden_request_passes_after_15_s_and_long_calls_go_on(mesh):
         )
 
     def narrowings():
-        return mesh.kubectl("logs", "web", "--container=consul-register").count("narrowed")
+        return mesh.kubectl("logs", "web", "--all-containers").count("narrowed")
 
     def echoes():
         return int(mesh.run("web", "sh", "-c", "grep -c ping /tmp/answers || true"))
