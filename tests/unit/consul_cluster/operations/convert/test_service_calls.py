@@ -28,7 +28,26 @@ def test_a_service_for_some_pods_needs_a_resolver() -> None:
     assert Converted(*files).to_do == ""
     files.append(service_with("preview", selector={"color": "green"}))
     assert "reach all of them" in Converted(*files).to_do
-    assert Converted(*files, resource("ServiceResolver", "preview", redirect={"service": "web"})).to_do == ""
+    for spec in ({"connectTimeout": "5s"}, {"redirect": {"service": "web"}}):
+        assert "reach all of them" in Converted(*files, resource("ServiceResolver", "preview", **spec)).to_do
+    redirect = resource("ServiceResolver", "preview", redirect={"service": "web", "serviceSubset": "green"})
+    subsets = resource("ServiceResolver", "web", subsets={"green": {"filter": "Service.Meta.color == green"}})
+    assert Converted(*files, redirect, subsets).to_do == ""
+
+
+@pytest.mark.parametrize(("path", "is_cleared"), [("/", True), ("/beta", False)])
+def test_only_a_route_for_all_requests_replaces_a_selector(path: str, is_cleared: bool) -> None:
+    route = {"match": {"http": {"pathPrefix": path}}, "destination": {"service": "stable"}}
+    files = [ACLS, version("blue", "stable"), version("green", "canary"), service()]
+    assert ("reach only one" in Converted(*files, resource("ServiceRouter", "web", routes=[route])).to_do) != is_cleared
+
+
+def test_a_resolver_for_a_name_that_the_service_loses_is_a_to_do() -> None:
+    files = [ACLS, pod(), service(), service("alias")]
+    assert (
+        "alias is the service web" in Converted(*files, resource("ServiceResolver", "alias", connectTimeout="5s")).to_do
+    )
+    assert Converted(*files, resource("ServiceResolver", "alias", redirect={"service": "web"})).to_do == ""
 
 
 def test_a_service_for_several_services_needs_a_splitter() -> None:
