@@ -1,14 +1,16 @@
 """Recognize a container that runs a Consul agent, and read its configuration from flags, variables and files."""
 
-import json
 import re
 from collections.abc import Iterator, Sequence
-from contextlib import suppress
 from functools import reduce
 
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.trees import Tree, list_at, map_at, merged, text_at
+from consul_cluster.operations.convert.yaml_text import load_json
+
+UNREADABLE = "configuration"
+"""The key that stands for a part of the configuration that cannot be read."""
 
 # Such as -server, -datacenter=dc1 and -datacenter "dc1".
 _FLAG = re.compile(r"""(?<!\S)--?([a-z][a-z-]+)(?:(?:=| +(?![-\\]))(?:'([^']*)'|"([^"]*)"|(\S*)))?""")
@@ -25,6 +27,10 @@ _VARIABLES = {
 }
 
 
+# Keys that an agent's configuration has, and a chart's values do not.
+_AGENT_KEYS = {"data_dir", "retry_join", "bootstrap_expect", "bind_addr", "ca_file", "verify_outgoing"}
+
+
 def is_agent(container: Tree) -> bool:
     """Return whether a container runs `consul agent`."""
     command = _command(container)
@@ -36,15 +42,7 @@ def is_agent(container: Tree) -> bool:
 
 def is_agent_file(document: Document) -> bool:
     """Return whether a document is an agent's configuration, such as server.json, rather than a chart's values."""
-    keys = document.data.keys() & {
-        "data_dir",
-        "retry_join",
-        "bootstrap_expect",
-        "bind_addr",
-        "ca_file",
-        "verify_outgoing",
-    }
-    return not document.kind and bool(keys)
+    return not document.kind and not _AGENT_KEYS.isdisjoint(document.data)
 
 
 def unread_volumes(workload: Document, container: Tree, inventory: Inventory) -> list[str]:
@@ -109,6 +107,5 @@ def _variables(workload: Document, container: Tree, inventory: Inventory) -> Ite
 
 def _parsed(text: str) -> Tree:
     """Return the keys of a configuration in JSON, or those at the top of one in HCL."""
-    with suppress(ValueError, RecursionError):
-        return map_at(json.loads(text))
-    return dict(_HCL_KEY.findall(text))
+    is_empty = not re.sub(r"(#|//).*|[\s{}]", "", text)
+    return load_json(text) or dict(_HCL_KEY.findall(text)) or ({} if is_empty else {UNREADABLE: True})

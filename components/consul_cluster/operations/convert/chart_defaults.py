@@ -4,7 +4,6 @@ addons/helm_values.py links the charts' own files.
 """
 
 import re
-from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
 
@@ -107,9 +106,9 @@ def is_whole_chart(values: Tree) -> bool:
     return (values.keys() >= of_hashicorp and bool(at(values, "global", "imageK8S"))) or values.keys() >= of_bitnami
 
 
-def parsed(value: Any, parse: Callable[[str], Any] = load) -> Any:
-    """Return the map or the list in a string of YAML or JSON, or else the value. The charts take both forms."""
+def parsed(value: Any) -> Any:
+    """Return the map or the list in a string of YAML, or else the value. The charts take both forms."""
     if isinstance(value, str):
-        with suppress(yaml.YAMLError, ValueError, RecursionError):
-            return parse(value)
+        with suppress(yaml.YAMLError):
+            return load(value)
     return value

@@ -15,6 +15,10 @@ from consul_cluster.consul.merged_config import agent_configs
 from consul_cluster.operations.convert.chart_defaults import UNSET, parsed
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, merged, nested, text_at
+from consul_cluster.operations.convert.yaml_text import load_json
+
+RESTRICTING_KEYS = ("loadBalancerSourceRanges", "loadBalancerClass")
+"""The keys of a Service that may keep its load balancer from the internet."""
 
 # Settings whose keys are carried over one by one, so that a refused key does not take the others with it.
 _STRING_MAPS = ("extraEnvironment", "extraMetadata", "serviceMetadata", "ingressAnnotations", "nodeSelector")
@@ -38,7 +42,7 @@ def copied(origin: Carried, setting: str, value: Any) -> Iterator[Outcome]:
         yield Note(file, path, f"it has a template: write its result in {target[0]}")
         return
     if setting in ("serverConfig", "clientConfig"):
-        for keys, leaf in leaves(parsed(value, json.loads)):
+        for keys, leaf in leaves(load_json(text_at(value)) or parsed(value)):
             yield from _config_key(origin._replace(key=".".join((path, *keys))), setting, keys, leaf)
         return
     if target[0] in (*_STRING_MAPS, "tolerations") or setting.endswith("Resources"):
@@ -106,7 +110,7 @@ def ui_service(origin: Carried, service: Tree) -> Iterator[Outcome]:
             yield Note(file, path, "a Service of type ClusterIP has no node port", needs_action=False)
     elif key.startswith("nodePort"):
         yield Note(file, path, "no setting fixes the UI's node port, so Kubernetes chooses one", needs_action=False)
-    elif re.search(r"\{\{|loadBalancer(SourceRanges|Class)", str({key: each for key, each in service.items() if each})):
+    elif any(sign in str([item for item in service.items() if item[1]]) for sign in ("{{", *RESTRICTING_KEYS)):
         text = "left out, because a template or another key may limit who reaches the UI: use plain annotations"
         yield Note(file, path, text)
     else:

@@ -5,8 +5,8 @@ from collections.abc import Iterator, Sequence
 
 from consul_cluster.addons.helm_values import CONFIG_SETTINGS
 from consul_cluster.basics.identity import AGENT, PROJECT
-from consul_cluster.operations.convert.agent_config import agent_config, unread_volumes
-from consul_cluster.operations.convert.copied_values import copied, in_form_of
+from consul_cluster.operations.convert.agent_config import UNREADABLE, agent_config, unread_volumes
+from consul_cluster.operations.convert.copied_values import RESTRICTING_KEYS, copied, in_form_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.old_cluster import agent_of, is_of_chart
@@ -28,8 +28,8 @@ _INGRESS_CLASS = "kubernetes.io/ingress.class"
 # Any other annotation of a Service or an Ingress may restrict its callers.
 _HARMLESS = (_INGRESS_CLASS, "meta.helm.sh/")
 
-# Consul's defaults, which HashiCorp's chart writes out.
-_DEFAULTS: tuple[object, ...] = (None, "", False, "false", [], {}, "disabled", -1)
+# Most of these are Consul's defaults, which HashiCorp's chart writes out.
+_OFF: tuple[object, ...] = (None, "", False, "false", [], {}, "disabled", -1)
 
 
 def convert_old_cluster(
@@ -68,8 +68,11 @@ def _of_agents(
     missing = [] if files else unread_volumes(workload, agent, inventory)
     text = "its datacenter and domain may be in this volume: pass the ConfigMap, or its files, such as server.json"
     yield from (Note(source, name, text) for name in missing)
-    for keys, value in leaves(config):
-        if value not in _DEFAULTS and (keys, value) != (("primary_datacenter",), config.get("datacenter")):
+    for keys, value in leaves(config) if config else ():
+        if value in _OFF:
+            text = "empty or switched off, so the stack's defaults apply"
+            yield Note(source, ".".join(keys), text, needs_action=False)
+        elif (keys, value) != (("primary_datacenter",), config.get("datacenter")):
             # Only these groups have both keys of the stack and others.
             key = ".".join(keys[: 2 if keys[0] in ("connect", "telemetry", "performance") else 1])
             yield from _of_key(source, ".".join(keys) if ".".join(keys) in CONFIG_SETTINGS else key, value)
@@ -93,7 +96,10 @@ def _server_count(replicas: object, config: Tree) -> object:
 
 
 def _of_key(source: str, key: str, value: object) -> Iterator[Outcome]:
-    if key == "domain" and text_at(value).rstrip(".") == "cluster.local":
+    if key == UNREADABLE:
+        text = "a part of the agents' configuration is not plain JSON or HCL, and may have the datacenter: write it out"
+        yield Note(source, "", text)
+    elif key == "domain" and text_at(value).rstrip(".") == "cluster.local":
         text = "Kubernetes has this domain, so Consul's names end in .consul: change them in all callers"
         yield Note(source, key, text)
     elif key in CONFIG_SETTINGS and "$" in text_at(value):
@@ -135,7 +141,7 @@ def _of_ui(document: Document) -> Iterator[Outcome]:
     spec, source = map_at(document.data, "spec"), document.source
     ports = {text_at(port, key) for port in list_at(spec, "ports") for key in ("port", "targetPort", "name")}
     annotations = map_at(document.data, "metadata", "annotations")
-    restricted = spec.get("loadBalancerSourceRanges") or not all(key.startswith(_HARMLESS) for key in annotations)
+    restricted = any(map(spec.get, RESTRICTING_KEYS)) or not all(key.startswith(_HARMLESS) for key in annotations)
     if document.kind == "Ingress":
         hosts = [text_at(rule, "host") for rule in list_at(spec, "rules")]
         name = text_at(spec, "ingressClassName") or text_at(annotations, _INGRESS_CLASS)

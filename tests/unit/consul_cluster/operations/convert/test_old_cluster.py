@@ -14,6 +14,7 @@ from tests.support.conversions import Converted, pod
 
 IMAGE = "hashicorp/consul:1.21.0"
 SERVER = ["agent", "-server"]
+DEEP = '{"a":' * 1200 + "1" + "}" * 1200
 MOUNTS: dict[str, Any] = {"volumeMounts": [{"name": "conf", "mountPath": "/conf"}]}
 
 
@@ -75,10 +76,18 @@ def test_the_configuration_files_are_read(file: Any) -> None:
         (agents(args=[*SERVER, "-datacenter=$(DC)"]), "it is a variable"),
         (agents(args=[*SERVER, "-domain=cluster.local"]), "end in .consul"),
         (agents(args=[*SERVER, "-retry-join-wan=far"]), "retry_join_wan"),
+        (agents(args=SERVER, env=[{"name": "CONSUL_LOCAL_CONFIG", "value": '{"datacenter": $DC}'}]), "not plain JSON"),
+        (agents(args=SERVER, env=[{"name": "CONSUL_LOCAL_CONFIG", "value": DEEP}]), "not plain JSON"),
     ],
 )
 def test_what_is_not_carried_over_is_a_to_do(workload: Any, to_do: str) -> None:
     assert to_do in Converted(workload).to_do
+
+
+def test_a_key_that_is_switched_off_is_named() -> None:
+    config = {"name": "CONSUL_LOCAL_CONFIG", "value": '{"dns_config": {"allow_stale": false}}'}
+    result = Converted(agents(args=SERVER, env=[config]))
+    assert ("dns_config.allow_stale" in result.printed, "allow_stale" in result.to_do) == (True, False)
 
 
 def test_clients_become_settings() -> None:
@@ -104,11 +113,10 @@ def test_what_exists_only_for_the_agents_is_left_out() -> None:
     assert (result.config["storageClass"], "storageNodes" in result.to_do) == ("standard", True)
 
 
-def test_a_restricted_ui_is_not_opened() -> None:
+@pytest.mark.parametrize("restriction", [{"loadBalancerSourceRanges": ["::1/128"]}, {"loadBalancerClass": "internal"}])
+def test_a_restricted_ui_is_not_opened(restriction: dict[str, Any]) -> None:
     spec = {"selector": {"role": "agent"}, "type": "LoadBalancer", "ports": [{"port": 8500}]}
-    result = Converted(
-        agents(args=SERVER), made("Service", "ui", spec=spec | {"loadBalancerSourceRanges": ["::1/128"]})
-    )
+    result = Converted(agents(args=SERVER), made("Service", "ui", spec=spec | restriction))
     assert ("uiServiceType" in result.config, "uiServiceType" in result.to_do) == (False, True)
 
 

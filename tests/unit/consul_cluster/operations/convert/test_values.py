@@ -201,3 +201,7 @@ def test_each_key_is_carried_or_named(seed: int) -> None:
         path = ".".join(keys) + "."
         assert any(path.startswith(key) or key.startswith(path) for key in handled), (path, value)
     assert problems_with(Converted(values, production=seed % 2 == 0).config) == []
+
+
+def test_a_configuration_that_is_too_deep_is_a_to_do() -> None:
+    assert "server.extraConfig" in Converted({"server": {"extraConfig": '{"a": ' * 1200 + "1" + " }" * 1200}}).to_do
