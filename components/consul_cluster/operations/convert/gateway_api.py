@@ -112,9 +112,7 @@ def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tupl
     if config := class_config(gateway, inventory):
         wanted = text_at(config.data, "spec", "serviceType") or "ClusterIP"
     elif text_at(gateway.data, "spec", "gatewayClassName") in _CHART_CLASSES:
-        sections = (map_at(values, "connectInject", "apiGateway"), map_at(values, "apiGateway"))
-        written = (text_at(each, "managedGatewayClass", "serviceType") for each in sections)
-        wanted = next(filter(None, written), "LoadBalancer")
+        wanted = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType") or "LoadBalancer"
     else:
         return "ClusterIP", "its class may be private: pass its GatewayClass and GatewayClassConfig too"
     if wanted != "ClusterIP" and (guards := ", ".join(network_guards(gateway, inventory))):

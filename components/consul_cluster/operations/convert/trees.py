@@ -57,10 +57,8 @@ def nested(keys: Sequence[str], value: Any) -> Any:
     return {keys[0]: nested(keys[1:], value)} if keys else value
 
 
-def merged(first: Any, second: Any, *, joins_lists: bool = False) -> Any:
+def merged(first: Any, second: Any) -> Any:
     """Return the second value laid over the first, as Helm does."""
     if map_at(first) and (map_at(second) or second == {}):
-        return first | {key: merged(first.get(key), each, joins_lists=joins_lists) for key, each in second.items()}
-    if joins_lists and list_at(first) and list_at(second):
-        return first + [each for each in second if each not in first]
+        return first | {key: merged(first.get(key), each) for key, each in second.items()}
     return second
