@@ -44,11 +44,12 @@ _API = (
     "Consul's API has another address, with TLS and ACLs: use the output clientAddress, the CA and a token, and add "
     "the caller to clientNamespaces (docs/reference/outputs.md)"
 )
+_OTHER_DNS = "On AKS and k3s, write coredns-custom. On GKE and OpenShift, write manual (docs/how-to/addons/dns.md)"
 _DNS = (
-    "clusterDns lets pods resolve this name, if the new cluster has what it names. Check that the value fits your "
-    "Kubernetes, and that CoreDNS has no other block for the domain (docs/how-to/addons/dns.md)"
+    "this name needs clusterDns. The printed value, coredns, is a guess: with it, pulumi up edits CoreDNS in "
+    f"kube-system, and fails if CoreDNS has another block for the domain. {_OTHER_DNS}"
 )
-_DNS_COMMENT = "# On AKS and k3s, write coredns-custom. On GKE and OpenShift, write manual: docs/how-to/addons/dns.md"
+_DNS_COMMENT = f"# This value is a guess. {_OTHER_DNS}"
 _OTHER_ZONE = "even with clusterDns, pods resolve only the names of the stack's domain and datacenter: change this name"
 _MESH = "this name does not lead through the mesh: call the service by its Service, or as an upstream at 127.0.0.1"
 _CHART_NAMES = (

@@ -18,6 +18,7 @@ from consul_cluster.addons.mesh.mesh_agents import closed_routes
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import dotted
 from consul_cluster.basics.identity import AGENT, PROJECT
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.merged_config import refused_configs
 from consul_cluster.operations.convert.outcomes import Carried, Note
@@ -164,6 +165,9 @@ def _explained(problem: Problem, keys: Sequence[str]) -> str:
     # The index is that of an item which is not printed.
     path = re.sub(r"^\[\d+\]", "[]", problem.path)
     text = str(problem._replace(value=NOT_SHOWN, path=path)).removeprefix(f"{PROJECT}:")
+    if problem.key == "image" and not problem.reason and tag_version(text_at(problem.value)):
+        # The image has the right form, so only the last condition, the version, is not met.
+        return f"image is left out, because the stack needs {problem.allowed.rpartition('; ')[2]}"
     if problem.key in keys:
         return f"left out, because {text}"
     if (keys[0], problem.key) == ("image", "apiGateways"):

@@ -158,3 +158,8 @@ def test_what_is_off_or_done_is_no_to_do() -> None:
     )
     assert Converted("server: {replicas: 3}", pod(), allowed).to_do == ""
     assert "allows its calls" in Converted("server: {replicas: 3}", pod(), pod("b", {"ports": []}), allowed).to_do
+
+
+def test_the_note_and_the_settings_say_that_cluster_dns_is_a_guess() -> None:
+    printed = Converted(config_map("db.service.consul")).printed
+    assert (printed.count("is a guess"), printed.count("On AKS and k3s, write coredns-custom")) == (2, 2)

@@ -39,6 +39,11 @@ def test_a_refusal_names_what_is_left_out() -> None:
     assert refused["values"] == "image is left out, because API gateways need Consul 1.19 or later"
 
 
+def test_an_old_image_gets_only_the_version_as_its_reason() -> None:
+    _, refused = result(Carried("values", "", {"image": "hashicorp/consul:1.14.0"}))
+    assert refused["values"] == "image is left out, because the stack needs Consul 1.16 or later"
+
+
 def test_a_full_list_keeps_what_fits() -> None:
     logins = (Carried(str(index), "", {"serviceLogins": [f"shop/web{index % 1010}"]}) for index in range(1020))
     config, refused = result(MESH, *logins, HTTP)
