@@ -88,7 +88,9 @@ def _volumes(workload: Document, container: Tree, inventory: Inventory) -> Itera
 
 
 def _command(container: Tree) -> str:
-    return " ".join(text_at(word) for key in ("command", "args") for word in list_at(container, key))
+    """Return a container's command and arguments as one line. The value of -hcl is quoted, because it has spaces."""
+    words = "\0".join(text_at(word) for key in ("command", "args") for word in list_at(container, key))
+    return re.sub(r"\0--?hcl[=\0]([^\0'\"][^\0]*)", r" -hcl='\1'", words).replace("\0", " ")
 
 
 def _variables(workload: Document, container: Tree, inventory: Inventory) -> Iterator[tuple[str, str]]:

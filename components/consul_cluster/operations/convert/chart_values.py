@@ -72,7 +72,7 @@ def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
     file, path, value, group = origin.source, origin.key, at(values, *keys), map_at(values, *keys[:-1])
     setting, advice, needs_action = counterpart(path)
     if _has_unknown_switch(keys, value):
-        yield Note(file, path, "a template switches it on or off: write true or false, and convert again")
+        yield Note(file, path, "a template switches this feature on or off: write true or false, and convert again")
     elif path in ("server", "client") and map_at(value):
         yield Note(file, path, counterpart(f"{path}.enabled").advice, needs_action=path == "server")
     elif _is_idle(values, keys) and path not in _ALWAYS_ON and not _stays_on(keys):
@@ -101,7 +101,7 @@ def _is_idle(values: Tree, keys: Keys) -> bool:
         return True
     if path in HELM_VALUES and not HELM_VALUES[path].advice:
         needless = path.startswith(("ui.", "service.")) and is_default(keys, value)
-        return needless or all(leaf in UNSET for _, leaf in leaves(value)) or text_at(value) == "{}"
+        return needless or all(leaf in UNSET for _, leaf in leaves(value)) or "".join(text_at(value).split()) == "{}"
     if map_at(value):
         return all(_is_idle(values, (*keys, key)) for key in value) or is_default(keys, value)
     # That a default of the chart is switched off matters for the manifests.

@@ -39,10 +39,11 @@ def copied(origin: Carried, setting: str, value: Any) -> Iterator[Outcome]:
     """Yield the parts of the settings for a value. `origin` has its file, its path and its comments."""
     file, path, target = origin.source, origin.key, setting.split(".")
     if "{{" in json.dumps(value):
-        yield Note(file, path, f"it has a template: write its result in {target[0]}")
+        yield Note(file, path, f"the value has a template: write its result in {target[0]}")
         return
     if setting in ("serverConfig", "clientConfig"):
-        for keys, leaf in leaves(load_json(text_at(value)) or parsed(value)):
+        # Not as YAML, which would read the invalid {encrypt:"KEY"} as one key, and hide that it has a secret.
+        for keys, leaf in leaves(load_json(text_at(value)) or value):
             yield from _config_key(origin._replace(key=".".join((path, *keys))), setting, keys, leaf)
         return
     if target[0] in (*_STRING_MAPS, "tolerations") or setting.endswith("Resources"):
@@ -63,7 +64,7 @@ def copied(origin: Carried, setting: str, value: Any) -> Iterator[Outcome]:
         switch = {"ingressEnabled": True} if setting == "ingressHost" else {}
         yield origin._replace(settings=nested(target, value) | switch)
     if path.startswith(("server.", "client.")) and not setting.startswith(("serv", "client", "storage", "ui")):
-        yield Note(file, path, "its setting applies to both servers and clients", needs_action=False)
+        yield Note(file, path, "the setting applies to both servers and clients", needs_action=False)
 
 
 def _config_key(origin: Carried, setting: str, keys: tuple[str, ...], value: Any) -> Iterator[Outcome]:

@@ -48,6 +48,7 @@ INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"
         ("ui: {service: {type: NodePort, nodePort: {http: 30085}}}", {"uiServiceType": "NodePort"}),
         ("replicas: 5\nconfigmap: {client_addr: 0.0.0.0, log_json: true}", {"serverReplicas": 5, "logJson": True}),
         ("server: {extraConfig: {telemetry: {prometheus_retention_time: 1h}}}", {}),
+        ("server: {extraConfig: '{ }'}", {}),
         ("server: {bootstrapExpect: 5}\nclient: {join: null}\nacls: {enabled: true}", {"serverReplicas": 5}),
         ("service: {type: LoadBalancer}", {"uiServiceType": "LoadBalancer"}),
         (
