@@ -50,7 +50,7 @@ _ADVICE = (
         "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
         False,
     ),
-    ("consul-sidecar-(cpu|memory)", "it sizes a container of the chart that the pods do not have here", False),
+    ("consul-sidecar-(cpu|memory)", "the converted pods do not have this container of the chart", False),
     ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
     ("", "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md", True),
 )
@@ -68,7 +68,7 @@ def removal_note(document: Document, key: str, value: str, *, is_read: bool) -> 
     """Return the note for an annotation that is not converted. `is_read` says that the chart acts on its object."""
     name = key.removeprefix(CHART)
     if not is_read or value in ("", "false", "tcp") or re.fullmatch(f"{OF_PODS}|{OF_SERVICES}", name):
-        return Note(document.source, key, "it is off or has no effect here, and is removed", needs_action=False)
+        return Note(document.source, key, "removed, because the key is off or has no effect here", needs_action=False)
     _, text, needs_action = next(row for row in _ADVICE if re.search(row[0], name))
     return Note(document.source, key, text, needs_action)
 
@@ -79,10 +79,10 @@ def service_annotations(service: Document) -> Iterator[Annotation | Note]:
     written, port = text_at(old, f"{CHART}service-name"), text_at(old, f"{CHART}service-port")
     name = written.lower()
     if name and not is_name(name):
-        text = "it is no DNS label, or would be read as a boolean: write another name, and change it in all callers"
+        text = "the name is not a DNS label, or would be read as a boolean: change it here and in all callers"
         yield Note(service.source, f"{CHART}service-name", text)
     elif name != written:
-        yield Note(service.source, f"{CHART}service-name", "it is in lower case, which is the same for DNS", False)
+        yield Note(service.source, f"{CHART}service-name", "printed in lower case, because DNS ignores the case", False)
     yield "service", name if is_name(name) else "true"
     ports = leaves(map_at(service.data, "spec").get("ports"), in_lists=True)
     if port in (text_at(value) for keys, value in ports if keys[1:] in (("name",), ("port",))):
@@ -159,7 +159,7 @@ def _service_notes(service: Document, pod: MeshPod, opened: Sequence[str], mesh:
         text = f"a transparent proxy reaches only the pod's first port: {_SECOND_PORT}"
         yield Note(source, "spec.ports", text, needs_action=mesh.has_transparent)
     if closed and is_headless:
-        text = f"calls to a headless Service miss the mesh: list it in its callers' {UPSTREAMS}"
+        text = f"calls to a headless Service bypass the mesh: list the service in its callers' {UPSTREAMS}"
         yield Note(source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 

@@ -1,4 +1,4 @@
-"""Which values ask for nothing: they are empty, switched off, or the default of a chart in some version.
+"""Recognize the values that need no setting: they are empty, switched off, or the default of a chart in some version.
 
 addons/helm_values.py links the charts' own files.
 """

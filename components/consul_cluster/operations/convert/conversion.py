@@ -35,7 +35,7 @@ from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_
 from consul_cluster.operations.terminal import OperationError
 
 _UNRESERVED = (
-    "its ConfigMap is left out, because it has no effect unless serviceLogins has its names: write the rule in "
+    "the rule's ConfigMap is left out, because serviceLogins cannot reserve its services: write the rule in "
     "configEntries, or divide the services among several stacks"
 )
 
@@ -93,7 +93,9 @@ def _read(files: Mapping[str, bytes], namespace: str) -> Iterator[Document | Not
         elif owner := controller_of(each.data):
             kind, name = text_at(owner, "kind"), text_at(owner, "name")
             if (kind, name) not in present and "consul" in str(each.data):
-                yield Note(each.source, f"{kind}/{name}", "left out, because its owner creates it: pass the owner")
+                yield Note(
+                    each.source, f"{kind}/{name}", "left out, because another object creates this one: pass that owner"
+                )
             else:
                 yield Note(each.file, f"{each.kind} {each.name}", "left out, because their owners create them", False)
         else:
@@ -158,10 +160,10 @@ def _serves_chart(document: Document, inventory: Inventory) -> bool:
 
 def _gateway_api_notes(document: Document, inventory: Inventory) -> Iterator[Note]:
     """Yield why an object is left out, unless it becomes a part of `apiGateways`."""
-    text = "left out, because the stack does not read it: apply it from your own file if another gateway does"
+    text = "left out, because the stack does not read this object: if another gateway needs it, apply your own file"
     parents = _parents(document, inventory)
     if not all(parents):
-        yield Note(document.source, "spec.parentRefs", f"{text}, or pass its Gateway too")
+        yield Note(document.source, "spec.parentRefs", f"{text}; otherwise pass its Gateway too")
     elif not parents and document.kind != "Gateway":
         yield Note(document.source, "", text, needs_action=not document.kind.startswith(("Reference", "GatewayClass")))
 

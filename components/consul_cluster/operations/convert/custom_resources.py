@@ -29,7 +29,7 @@ _BY_HAND = {
         "gateways check no login: check it in the service or its intentions, or keep the chart for this gateway",
     ),
     "JWTProvider": (
-        "it may have keys and local files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)"
+        "a provider may need keys and files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)"
     ),
 }
 _NO_KIND = (
@@ -69,8 +69,8 @@ _OMITTED = {
         "expose mutualTLSMode allowEnablingPermissiveMutualTLS": (
             "pods open ports by an annotation: see docs/how-to/addons/ports.md"
         ),
-        "meshGateway peering": "it matters only with peers: if you have any, set peers (docs/how-to/addons/peering.md)",
-        "rateLimits prioritizeByLocality failoverPolicy": "it needs Consul Enterprise: do without it",
+        "meshGateway peering": "only peers need this key: if you have any, set peers (docs/how-to/addons/peering.md)",
+        "rateLimits prioritizeByLocality failoverPolicy": "this key needs Consul Enterprise: remove it",
     }.items()
     for key in keys.split()
 }
@@ -99,7 +99,7 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
     if document.kind == "GatewayClassConfig":
         text = "gateways have no class: set gatewayPods and serviceMetadata (docs/how-to/addons/gateways.md)"
         yield from (Note(source, f"spec.{key}", text) for key in map_at(document.data, "spec") if key != "serviceType")
-        yield Note(source, "spec.serviceType", "it applies only to Gateways that you pass with their class", False)
+        yield Note(source, "spec.serviceType", "applied only to Gateways that you pass with their class", False)
         return
     if document.kind in _BY_HAND or kind not in KINDS[: KINDS.index(INTENTIONS) + 1]:
         yield Note(source, "", _BY_HAND.get(document.kind, _NO_KIND))
@@ -124,7 +124,7 @@ def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterato
         if text_at(caller, "Name") in gateways and not text_at(caller, "Peer"):
             caller["Name"] = gateways[text_at(caller, "Name")]
     if any("JWT" in keys for keys, _ in leaves(body, in_lists=True)):
-        yield Note(source, "", "its JWT needs a jwt-provider in configEntries (docs/how-to/addons/intentions.md)")
+        yield Note(source, "", "JWT needs a jwt-provider in configEntries (docs/how-to/addons/intentions.md)")
     yield Rule(document, {"Kind": kind, "Name": name, **body})
 
 
@@ -136,7 +136,7 @@ def _omission_notes(document: Document, keys: Keys) -> Iterator[Note]:
     if any(value not in (False, []) and ".".join(each) not in _CHECKED for each, value in leaves(option)):
         yield Note(source, path, _OMITTED[keys[-1]])
     elif not ignored:
-        yield Note(source, path, "left out, because it changes nothing here", needs_action=False)
+        yield Note(source, path, "left out, because the key changes nothing here", needs_action=False)
 
 
 def services_of(entry: Tree) -> set[str]:

@@ -37,7 +37,7 @@ CONFIG_ENTRY = (
 
 _SEPARATOR = re.compile(r"^(?:---|\.\.\.|%YAML .*|(?:USER-SUPPLIED|COMPUTED) VALUES:)(?: +|$)", re.MULTILINE)
 
-# By what the wrong line has.
+# The advice for invalid YAML, by a pattern in the invalid line.
 _REMEDIES = {
     r"[{%]\{": "render the template first, for example with helm template",
     "[\t\xa0]": "replace tabs and non-breaking spaces with spaces",

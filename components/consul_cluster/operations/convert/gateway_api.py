@@ -73,7 +73,7 @@ def convert_gateways(
             yield from _route_notes(route, references, gateway)
         service_type, reason = _service_type(gateway, inventory, values)
         if reason:
-            yield Note(source, "", f"its Service gets the type ClusterIP, because {reason}")
+            yield Note(source, "", f"the gateway's Service gets the type ClusterIP, because {reason}")
         for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
             yield from _listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type, context)
 
@@ -114,9 +114,12 @@ def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tupl
     elif text_at(gateway.data, "spec", "gatewayClassName") in _CHART_CLASSES:
         wanted = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType") or "LoadBalancer"
     else:
-        return "ClusterIP", "its class may be private: pass its GatewayClass and GatewayClassConfig too"
+        return "ClusterIP", "the class may be private: pass the GatewayClass and GatewayClassConfig too"
     if wanted != "ClusterIP" and (guards := ", ".join(network_guards(gateway, inventory))):
-        return "ClusterIP", f"it would lose {guards}: restrict its callers in another way, and set serviceType"
+        return (
+            "ClusterIP",
+            f"the stack does not keep {guards}: restrict the callers in another way, and set serviceType",
+        )
     return wanted, ""
 
 
@@ -142,7 +145,7 @@ def _listener(gateway: Document, key: str, listener: Tree, service_type: str, co
         return
     tcp = text_at(listener, "protocol") == "TCP"
     if not targets or (tcp and targets[1:]):
-        advice = "pass them too" if not routes else "it has none that apiGateways can express, or several for TCP"
+        advice = "simplify its routes, or write it in apiGateways" if routes else "pass its routes too"
         yield Note(source, key, f"left out, because a listener needs HTTP routes or one TCP route: {advice}")
         return
     new: Tree = {"port": at(listener, "port"), **({"service": targets[0]["service"]} if tcp else {"routes": targets})}

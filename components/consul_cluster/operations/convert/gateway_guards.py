@@ -28,7 +28,7 @@ def listener_guards(listener: Tree, policies: Mapping[Document, Sequence[Tree]])
 
 
 def route_guards(route: Document, policies: Iterable[Document]) -> Iterator[str]:
-    """Yield the policies and rules that guard a route. Without such a rule, a shorter prefix would serve its path."""
+    """Yield what guards a route. A rule without a Service counts, because a shorter prefix would serve its path."""
     yield from (f"{policy.kind}/{policy.name}" for policy in policies)
     for index, rule in enumerate(list_at(route.data, "spec", "rules")):
         for keys, kind in leaves(rule, in_lists=True):

@@ -34,7 +34,7 @@ class Inventory:
     def __init__(self, objects: Sequence[Document]) -> None:
         self.objects = objects
         self._by_name = {(each.kind, each.namespace, each.name): each for each in objects}
-        self._cluster_wide = {(each.kind, each.name): each for each in objects}
+        self._in_any_namespace = {(each.kind, each.name): each for each in objects}
         self._by_label: dict[tuple[str, str, str], dict[Document, None]] = {}
         self._services: dict[Document, list[Document]] = {}
         for each in objects:
@@ -45,8 +45,8 @@ class Inventory:
                 self._services.setdefault(workload, []).append(service)
 
     def find(self, kind: str, name: str, namespace: str = "") -> Document | None:
-        """Return an object, if the files have it. Leave out the namespace for a kind that has none."""
-        return self._by_name.get((kind, namespace, name)) if namespace else self._cluster_wide.get((kind, name))
+        """Return an object, if the files have it. Without a namespace, search all namespaces."""
+        return self._by_name.get((kind, namespace, name)) if namespace else self._in_any_namespace.get((kind, name))
 
     def selected(self, namespace: str, selector: Tree) -> list[Document]:
         """Return the workloads whose pods have all labels of a selector; none for an empty one."""

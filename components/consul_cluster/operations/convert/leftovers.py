@@ -26,7 +26,7 @@ _APPLIED = {("Namespace", f"{CHART}transparent-proxy"), ("Service", f"{CHART}ser
 # The first two labels of a host in a URL, in front of a port or of .svc, or in a key such as DB_HOST.
 _HOST = re.compile(
     r"(?:(?<=://)|(?<=@)|(?<![\w.-])(?=[\w.-]{1,253}(?::\d+(?![\w.])|\.svc\b))|(?i:host|addr|address|service\.?name|externalName)"
-    r"""["']? *[=:] *["']?)([a-z][a-z\d-]*)(?:\.([a-z\d-]+))?(\.svc\b)?(?![\w-]|\.\w(?<!\.svc\.\w))"""
+    r"""["']? *[=:] *["']?)([a-z][a-z\d-]*)(?:\.([a-z\d-]+))?(?:\.svc\b)?(?![\w-]|\.\w(?<!\.svc\.\w))"""
 )
 _CHART_SERVICE = re.compile(r"([a-z\d-]+-)?consul-(server(-\d+)?|ui|headless|(ingress|mesh)-gateway)|consul-consul-dns")
 
@@ -39,7 +39,7 @@ _PLAIN_PORT = re.compile(r"(:|port\W{1,4})8500\b", re.IGNORECASE)
 _UNREAD = "the stack does not read this key of the chart: write what it does as in docs/how-to/convert.md, or remove it"
 _PATCH = "a patch is not converted: pass the whole objects, as from kubectl kustomize FOLDER"
 _RELEASE = "another chart sets this key of Consul's: pass its objects, as from helm template, and copy their changes"
-_SERVERS = "it selects pods of the old cluster: use the stack's Services (docs/reference/outputs.md)"
+_SERVERS = "the selector matches pods of the old cluster: use the stack's Services (docs/reference/outputs.md)"
 _API = (
     "Consul's API has another address, with TLS and ACLs: use the output clientAddress, the CA and a token, and add "
     "the caller to clientNamespaces (docs/reference/outputs.md)"
@@ -52,11 +52,12 @@ _DNS = (
 _DNS_COMMENT = f"# This value is a guess. {_OTHER_DNS}"
 _OTHER_ZONE = "even with clusterDns, pods resolve only the names of the stack's domain and datacenter: change this name"
 _MESH = "this name does not lead through the mesh: call the service by its Service, or as an upstream at 127.0.0.1"
-_CHART_NAMES = (
-    "the chart's variables are not set, and virtual names work only between a transparent proxy and a service of the "
-    "mesh: pass both workloads, or call a listed upstream at 127.0.0.1:PORT, and others by their Service"
+_VIRTUAL = (
+    "virtual names work only from a transparent proxy to a service of the mesh: pass both workloads, or call the "
+    "service by its Service, or as an upstream at 127.0.0.1"
 )
-_GATEWAY = "it leads to the chart's gateway: use the Service consul-NAME-gateway in the cluster's namespace"
+_CHART_VARIABLES = "the stack does not set the chart's variables for upstreams: call the upstream at 127.0.0.1:PORT"
+_GATEWAY = "the chart's gateway is replaced: use the Service consul-NAME-gateway in the cluster's namespace"
 
 
 @dataclass(frozen=True)
@@ -72,6 +73,7 @@ class OldNames:
     gateways: Collection[tuple[str, str]]
     in_mesh: Collection[str]
     port_is_consuls: bool
+    """Whether no application in the files listens on port 8500."""
 
     @classmethod
     def of(cls, inventory: Inventory, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> Self:
@@ -107,7 +109,7 @@ def chart_keys(document: Document, data: Tree) -> Iterator[Note]:
     for keys, value in leaves(data, in_lists=True):
         for key in _CHART_KEY.findall(" ".join((*keys, text_at(value)))):
             if keys[:2] == ("metadata", "labels") and (document.kind, key) in _APPLIED:
-                yield Note(document.source, key, "it is applied to the pods, and stays for the chart", False)
+                yield Note(document.source, key, "applied to the pods, and kept for the chart", False)
             elif not _keeps_chart_out(data, keys):
                 yield Note(document.source, key, _GATEWAY if "gateway.consul" in key else text)
 
@@ -136,9 +138,9 @@ def old_addresses(document: Document, old: OldNames) -> Iterator[Note | Carried]
     kinds = "service|node|query|connect|ingress|virtual"
     names = re.compile(rf"(?<![\w-])([\w-]*)\.({kinds})\.((?:(?!svc\.)[\w-]+\.){{0,6}}?(?:{domains}))(?![\w-]|\.\w)")
     for place, line in _lines(document):
-        found = [_CHART_NAMES] if re.search("_CONNECT_SERVICE_(HOST|PORT)", line) else []
+        found = [_CHART_VARIABLES] if re.search("_CONNECT_SERVICE_(HOST|PORT)", line) else []
         found += [_name_advice(document, name, kind, zone, old) for name, kind, zone in names.findall(line)]
-        for name, namespace, _ in _HOST.findall(line):
+        for name, namespace in _HOST.findall(line):
             service = (namespace or document.namespace, name)
             found += [_API] if service in old.services or _CHART_SERVICE.fullmatch(name) else []
             found += [_GATEWAY] if service in old.gateways else []
@@ -158,7 +160,7 @@ def _name_advice(caller: Document, name: str, kind: str, zone: str, old: OldName
     """Return what becomes of a name such as NAME.service.consul."""
     if kind == "virtual":
         works = zone in old.zones and name in old.in_mesh and caller in old.transparent
-        return _DNS if works else _CHART_NAMES
+        return _DNS if works else _VIRTUAL
     if name in old.in_mesh or kind in ("connect", "ingress"):
         return _MESH
     return _DNS if zone in old.zones else _OTHER_ZONE

@@ -51,10 +51,10 @@ def convert_old_cluster(
         if not (is_of_chart(document) and values):
             yield from _of_ui(document)
         if is_of_chart(document) and document.kind == "Deployment" and not values:
-            text = "what the chart's other programs do is in its values: pass them too, as from helm get values"
+            text = "only the chart's values say what this Deployment does: pass the output of helm get values too"
             yield Note(document.source, "", text)
     if not any(map(agent_of, objects)):
-        text = "left out, because it configures a Consul agent: pass its workload too"
+        text = "left out, because the file configures a Consul agent: pass the agent's workload too"
         yield from (Note(each.file, "", text, needs_action=False) for each in files)
 
 
@@ -62,11 +62,13 @@ def _of_agents(
     workload: Document, agent: Tree, inventory: Inventory, files: Sequence[Document], *, has_volumes: bool
 ) -> Iterator[Outcome]:
     source, config = workload.source, agent_config(workload, agent, inventory, files)
-    yield Note(source, "", "left out, because it runs Consul itself: move its data (docs/how-to/migration.md)")
+    yield Note(
+        source, "", "left out, because this workload runs Consul itself: move its data (docs/how-to/migration.md)"
+    )
     if workload.namespace == AGENT:
         yield Carried(source, "", {"namespace": PROJECT}, [f"# The old cluster uses the namespace {AGENT}."])
     missing = [] if files else unread_volumes(workload, agent, inventory)
-    text = "its datacenter and domain may be in this volume: pass the ConfigMap, or its files, such as server.json"
+    text = "this volume may have the datacenter and the domain: pass the ConfigMap, or its files, such as server.json"
     yield from (Note(source, name, text) for name in missing)
     for keys, value in leaves(config) if config else ():
         if value in _OFF:
@@ -84,7 +86,7 @@ def _of_agents(
         yield Carried(source, "kind", {"clientKind": "DaemonSet"})
     elif replicas is not None and not missing:
         yield Carried(source, "spec.replicas", {"clientReplicas": replicas})
-    text = "other details of its pods are not carried over: see docs/reference/settings.md"
+    text = "other details of the agents' pods are not carried over: see docs/reference/settings.md"
     yield Note(source, "", text, needs_action=False)
 
 
@@ -103,7 +105,7 @@ def _of_key(source: str, key: str, value: object) -> Iterator[Outcome]:
         text = "Kubernetes has this domain, so Consul's names end in .consul: change them in all callers"
         yield Note(source, key, text)
     elif key in CONFIG_SETTINGS and "$" in text_at(value):
-        yield Note(source, key, f"it is a variable whose value the files do not have: set {CONFIG_SETTINGS[key]}")
+        yield Note(source, key, f"the value is a variable that the files do not define: set {CONFIG_SETTINGS[key]}")
     elif key in CONFIG_SETTINGS:
         value = text_at(value).rstrip(".") if key == "domain" else value
         yield from copied(Carried(source, key, {}), CONFIG_SETTINGS[key], value)
@@ -111,7 +113,7 @@ def _of_key(source: str, key: str, value: object) -> Iterator[Outcome]:
         text = "the stack configures this itself, with TLS, ACLs and gossip encryption"
         yield Note(source, key, text, needs_action=False)
     else:
-        text = "it is not carried over: do without it, or look for a setting in docs/reference/settings.md"
+        text = "this key is not carried over: remove it, or look for a setting in docs/reference/settings.md"
         yield Note(source, key, text)
 
 
@@ -130,7 +132,7 @@ def _of_servers(workload: Document, agent: Tree, *, has_volumes: bool) -> Iterat
             yield Carried(source, key, {"storageSize": size})
         name = text_at(claim, "metadata", "annotations", "volume.beta.kubernetes.io/storage-class")
         if has_volumes:
-            text = "its volumes stay with the old servers: set storageNodes, or a storageClass that creates volumes"
+            text = "the volumes stay with the old servers: set storageNodes, or a storageClass that creates volumes"
             yield Note(source, key, text)
         elif name := text_at(claim, "spec", "storageClassName") or name:
             yield Carried(source, key, {"storageClass": name})
@@ -146,13 +148,15 @@ def _of_ui(document: Document) -> Iterator[Outcome]:
         hosts = [text_at(rule, "host") for rule in list_at(spec, "rules")]
         name = text_at(spec, "ingressClassName") or text_at(annotations, _INGRESS_CLASS)
         if restricted or len(hosts) != 1 or not hosts[0] or spec.get("tls"):
-            yield Note(source, "", "it opens the old UI: in development, set ingressHost and the settings beside it")
+            yield Note(
+                source, "", "this Ingress exposes the old UI: in development, set ingressEnabled and ingressHost"
+            )
         else:
             ingress = {"ingressEnabled": True, "ingressHost": hosts[0]}
             yield Carried(source, "spec.rules", ingress | ({"ingressClass": name} if name else {}))
     elif text_at(spec, "type") in ("NodePort", "LoadBalancer") and "gateway" not in document.name:
         if restricted or not ports & {"8500", "8501", "http", "https"}:
-            text = "it opens the old cluster to the outside: see uiServiceType and serverAddresses"
+            text = "this Service exposes the old cluster: see uiServiceType and serverAddresses"
             yield Note(source, "spec.type", f"{text} in docs/reference/settings.md")
         else:
             yield Carried(source, "spec.type", {"uiServiceType": spec["type"]})

@@ -44,7 +44,7 @@ def convert_object(
         yield Note(source, "", "a Secret is never printed: apply it from your own file, and convert without it")
         return
     if agent_of(document):
-        text = "its pods run an agent of the old cluster: replace that container (docs/how-to/addons/applications.md)"
+        text = "the pods run an agent of the old cluster: replace that container (docs/how-to/addons/applications.md)"
         yield Note(source, "", text)
     template = pod_of(data)
     old = map_at(template, "metadata", "annotations")
@@ -144,7 +144,7 @@ def _sync(service: Document, data: Tree, sync: Tree, mesh: Mesh) -> Iterator[Out
     if not flag_at(old, key, default=by_default):
         yield from _annotate(service, data, [("service", "false")] if key in old else [], "service-sync")
     elif (service.namespace, service.name) in mesh.by_service:
-        yield Note(service.source, "", "it is not synced, because its pods register in the mesh", needs_action=False)
+        yield Note(service.source, "", "not synced, because the Service's pods are in the mesh", needs_action=False)
     else:
         yield from _annotate(service, data, service_annotations(service), OF_SERVICES)
         settings = {"clientNamespaces": [service.namespace], "registerServices": True}

@@ -53,7 +53,7 @@ def unwrapped(document: Document) -> Iterator[Document | Note]:
         folders = [path for path, source in sources.items() if _CHART.fullmatch(text_at(source, "path"))]
         yield from (Note(document.source, f"{path}.path", text, needs_action=False) for path in folders)
         return
-    text = "left out, because it installs the chart: delete it after the move (docs/how-to/migration.md)"
+    text = "left out, because this object installs the chart: delete it after the move (docs/how-to/migration.md)"
     yield Note(document.source, "", text, needs_action=False)
     for path, source in sources.items():
         if path in of_consul and document.group == "argoproj.io":
@@ -110,7 +110,7 @@ def _values(document: Document, path: str, release: Tree, own_files: Sequence[st
     except yaml.YAMLError:
         values = True
     if values and not map_at(values):
-        yield Note(document.source, f"{path}.{key}", "this is no map in YAML: render or correct it, and convert again")
+        yield Note(document.source, f"{path}.{key}", "this is not a YAML map: render or correct it, and convert again")
     values = map_at(values)
     for name, value in _parameters(release):
         if 0 < len(keys := parameter_keys(name)) <= _MOST_LEVELS and isinstance(keys[0], str):

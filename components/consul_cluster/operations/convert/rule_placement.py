@@ -31,17 +31,17 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         named = {*services_of(entry), *(text_at(each, "Name") for each in list_at(entry, "Sources"))}
         pods = [pod for name in sorted(named) for pod in mesh.by_name.get(name, ()) if pod.ports[1:] or pod.names[1:]]
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
-        yield from (Note(document.source, "", f"it would not work: {text}") for text in value_problems(entry))
+        yield from (Note(document.source, "", f"the rule would not work: {text}") for text in value_problems(entry))
         if names := ", ".join(_without_http(entry, last)):
-            text = f"Consul refuses it unless the protocol is HTTP: pass or write a ServiceDefaults for {names}"
+            text = f"Consul refuses the rule unless the protocol is HTTP: pass or write a ServiceDefaults for {names}"
             yield Note(document.source, "", text)
         if document in of_stack:
             yield Carried(document.source, "", {"configEntries": [entry]}, document.comments)
-            text = "it belongs in the stack's configEntries, because a team cannot own it (docs/how-to/convert.md)"
+            text = "the rule is in configEntries, because no team can own it (docs/how-to/convert.md)"
             yield Note(document.source, "", text, needs_action=False)
             continue
         if text_at(entry, "Name") not in mesh.by_name:
-            text = "its name is reserved for this namespace: check that no other namespace runs this service"
+            text = "the rule's name is reserved for this namespace: check that no other namespace runs this service"
             yield Note(document.source, "", text, needs_action=False)
         logins = [f"{document.namespace}/{name}" for name in sorted(services_of(entry))]
         reservation = Carried(document.source, " ".join(logins), {"teamRules": True, "serviceLogins": logins})
@@ -62,8 +62,8 @@ def missing_calls(rules: Sequence[Rule], mesh: Mesh, public: set[str], *, were_o
         source, name = pod.document.source, pod.names[0]
         if not pod.ports:
             text = (
-                "the pod declares no port, so it accepts no calls: if it serves, declare its containerPort; if it has "
-                "only outbound traffic, it needs no Service and no intention for calls to it"
+                "the pod declares no port, so it accepts no calls: declare its containerPort. A pod with only "
+                "outbound traffic needs no Service, and no intention with the pod as its destination"
             )
             may_serve = name in called or name in mesh.upstreams or any(map(target_ports, pod.services))
             yield Note(source, "", text, needs_action=may_serve)
@@ -71,7 +71,7 @@ def missing_calls(rules: Sequence[Rule], mesh: Mesh, public: set[str], *, were_o
             yield Note(source, "", f"no intention in the files allows calls to it{advice}", were_open)
         calls = not pod.ports or pod.upstreams
         if were_open and calls and calling.isdisjoint((name, ANY_SERVICE)):
-            yield Note(source, "", f"no intention in the files allows its calls{advice}")
+            yield Note(source, "", f"no intention in the files allows calls from these pods{advice}")
 
 
 def _without_http(entry: Tree, rules: Mapping[tuple[str, str], Rule]) -> Iterator[str]:
@@ -89,7 +89,7 @@ def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
     """Yield why an entry does not fit a pod with several ports."""
     name, callers = pod.names[0], list_at(entry, "Sources")
     if {*pod.names[1:]} & {*services_of(entry), *(text_at(each, "Name") for each in callers)}:
-        yield f"it names a port of {name} as a service: use {name}"
+        yield f"the rule names a port of {name} as a service: use {name}"
     reads_http = "JWT" in entry or any(list_at(each, "Permissions") for each in callers)
     if reads_http and pod.ports[1:] and entry["Name"] == name:
         yield "with several ports, JWT is not checked and Permissions deny all calls: run a Deployment for each port"

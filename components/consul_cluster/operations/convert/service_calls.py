@@ -42,7 +42,7 @@ def misdirected_calls(rules: Sequence[Rule], mesh: Mesh) -> Iterator[Note]:
 
 def _default_targets(entry: Tree) -> list[Tree]:
     """Return the services and subsets to which a router, a splitter or a resolver sends an ordinary call."""
-    match_all = (None, {}, {"HTTP": {"PathPrefix": "/"}})
+    match_all: tuple[object, ...] = (None, {}, {"HTTP": {"PathPrefix": "/"}})
     routes = [map_at(each, "Destination") for each in list_at(entry, "Routes") if at(each, "Match") in match_all]
     splits = map(map_at, list_at(entry, "Splits"))
     return [*routes, *splits, map_at(entry, "Redirect"), {"ServiceSubset": entry.get("DefaultSubset")}]

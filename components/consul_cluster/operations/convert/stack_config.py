@@ -43,7 +43,7 @@ _UNSUPPORTED = {
 # The lists that grow with the number of services. Their items do not depend on each other.
 _LONG_LISTS = ("serviceLogins", "configEntries")
 
-# These come last, each after what it needs. An image that is too old for gateways is left out, rather than they.
+# The order of validation; "" stands for all other settings. The image is last, so an old one displaces no gateway.
 _ORDER = ("", *_LONG_LISTS, "apiGateways", "image")
 
 
@@ -111,7 +111,9 @@ def _unfit(settings: Tree) -> str:
         for key in _UNSUPPORTED.keys() & keys:
             return counterpart(_UNSUPPORTED[key]).advice
     if any(secrets_in(settings)):
-        return "it seems to have a secret: the stack creates its own tokens and keys; mount others with extraVolumes"
+        return (
+            "the value looks like a secret: the stack creates its own tokens and keys; mount others with extraVolumes"
+        )
     return ""
 
 

@@ -88,7 +88,9 @@ def _own_values(document: Document) -> Iterator[ValueFile | Note]:
         ]
         for key in sorted(others):
             annotated = _has_annotations(data.get(key))
-            yield Note(file, key, _RENDER if annotated else "it belongs to the parent chart: keep it there", annotated)
+            yield Note(
+                file, key, _RENDER if annotated else "the key belongs to the parent chart: keep it there", annotated
+            )
     elif isinstance(document, ReleaseValues) or _fits_chart(data):
         yield ValueFile(document, data, prefix)
     elif "Kind" in data or text_at(data, "kind") in KINDS:
@@ -100,7 +102,7 @@ def _own_values(document: Document) -> Iterator[ValueFile | Note]:
         yield from (Note(file, key, text) for key in _unfit_keys(data))
         yield from (Note(file, key, "left out with its file", needs_action=False) for key in data)
     else:
-        yield Note(file, "", "left out, because it has neither values of Consul's chart nor an object", False)
+        yield Note(file, "", "left out, because the file has no object and no values of Consul's chart", False)
 
 
 def _root(data: Tree) -> str:
@@ -199,5 +201,7 @@ def overridden(files: Sequence[ValueFile]) -> Iterator[Note]:
                     text = "a later file has another datacenter: pass the files of one cluster, or remove this key"
                     yield Note(file.document.file, ".".join(keys), text)
                 else:
-                    yield Note(file.document.file, ".".join(keys), "a later file overrides it", needs_action=False)
+                    yield Note(
+                        file.document.file, ".".join(keys), "a later file overrides this key", needs_action=False
+                    )
         later = merged(file.values, later)

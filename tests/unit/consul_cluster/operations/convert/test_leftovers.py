@@ -157,7 +157,10 @@ def test_what_is_off_or_done_is_no_to_do() -> None:
         "ServiceIntentions", "a", destination={"name": "web"}, sources=[{"name": "a", "action": "allow"}]
     )
     assert Converted("server: {replicas: 3}", pod(), allowed).to_do == ""
-    assert "allows its calls" in Converted("server: {replicas: 3}", pod(), pod("b", {"ports": []}), allowed).to_do
+    assert (
+        "allows calls from these pods"
+        in Converted("server: {replicas: 3}", pod(), pod("b", {"ports": []}), allowed).to_do
+    )
 
 
 def test_the_note_and_the_settings_say_that_cluster_dns_is_a_guess() -> None:

@@ -40,6 +40,7 @@ def agents(kind: str = "StatefulSet", volume: Any = None, **container: Any) -> d
         {"args": [*SERVER, "-datacenter=$(DC)"], "env": [{"name": "DC", "value": "west"}]},
         {"command": ["sh", "-ec", 'set -u\nexec consul agent \\\n  -server \\\n  -datacenter="west"'], "image": "own"},
         {"args": ["agent", "-hcl='server = true'", "-datacenter=west"]},
+        {"args": ["agent", "-hcl", "server = true", '-hcl=datacenter = "west"']},
         {
             "args": ["agent"],
             "env": [{"name": "CONSUL_LOCAL_CONFIG", "value": '{"server": true, "datacenter": "west"}'}],
@@ -73,7 +74,7 @@ def test_the_configuration_files_are_read(file: Any) -> None:
     [
         (agents(volume={"configMap": {"name": "conf"}}, args=SERVER, **MOUNTS), "pass the ConfigMap"),
         (agents(volume={"secret": {"secretName": "a"}}, args=[*SERVER, "-config-dir=/conf"], **MOUNTS), "server.json"),
-        (agents(args=[*SERVER, "-datacenter=$(DC)"]), "it is a variable"),
+        (agents(args=[*SERVER, "-datacenter=$(DC)"]), "the value is a variable"),
         (agents(args=[*SERVER, "-domain=cluster.local"]), "end in .consul"),
         (agents(args=[*SERVER, "-retry-join-wan=far"]), "retry_join_wan"),
         (agents(args=SERVER, env=[{"name": "CONSUL_LOCAL_CONFIG", "value": '{"datacenter": $DC}'}]), "not plain JSON"),

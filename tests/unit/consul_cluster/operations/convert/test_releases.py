@@ -52,7 +52,7 @@ def test_a_release_becomes_settings(document: dict[str, Any]) -> None:
     result = Converted(document)
     assert result.config == {"environment": "development", "storageClass": "standard", "serverReplicas": 5}
     assert (result.objects, result.to_do) == ([], "")
-    assert "because it installs the chart" in result.printed
+    assert "because this object installs the chart" in result.printed
 
 
 @pytest.mark.parametrize("document", [flux("vault", "consul", values=VALUES), argo("consul-esm", values=TEXT)])

@@ -119,7 +119,7 @@ def test_a_rule_without_its_reservation_is_not_printed(monkeypatch: pytest.Monke
     monkeypatch.setattr(stack_config, "problems_with", full_after_one)
     result = Converted(ACLS, pod(), pod("db"), HTTP, resource("ServiceDefaults", "db", protocol="tcp"))
     assert (result.config["serviceLogins"], [*result.named("ConfigMap")]) == (["shop/web"], ["web-service-defaults"])
-    assert "its ConfigMap is left out" in result.to_do
+    assert "the rule's ConfigMap is left out" in result.to_do
 
 
 def test_a_new_service_account_is_cleared_in_the_input() -> None:
