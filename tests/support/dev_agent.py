@@ -64,13 +64,13 @@ def in_background(command: list[str | Path], **options: Any) -> Generator[subpro
 
 
 @contextmanager
-def dev_agent(folder: Path, **stanzas: object) -> Generator[DevAgent]:
+def dev_agent(folder: Path, grpc_port: int = -1, **stanzas: object) -> Generator[DevAgent]:
     for name in ("bin", "tmp", "management"):
         (folder / name).mkdir(parents=True)
     (folder / "management" / "token").write_text(TOKEN)
     ports = dict(zip(("http", "server", "serf_lan", "grpc_tls"), free_ports(4), strict=True))
     config = {
-        "ports": ports | dict.fromkeys(("dns", "grpc", "serf_wan"), -1),
+        "ports": ports | {"dns": -1, "grpc": grpc_port, "serf_wan": -1},
         "acl": {"enabled": True, "default_policy": "deny", "tokens": {"initial_management": TOKEN}},
         "disable_update_check": True,
         "performance": {"raft_multiplier": 1},

@@ -12,12 +12,12 @@ from consul_cluster.addons.syncs.program.mesh.mesh_state import (
 API = Name("shop", "api")
 
 
-def meshed(pod, service="", *ports, namespace="shop", age=0, **proxy):
+def meshed(pod, service="", *ports, namespace="shop", **proxy):
     """Return the instance and the proxy of a pod. By default, it has the name of its service, and the port 8080."""
     ports = ports or (8080,)
     tagged = {f"port-{port}": {"Port": port} for port in ports}
     proxy |= {"DestinationServiceName": service or pod, "DestinationServiceID": pod, "LocalServicePort": ports[0]}
-    own = {"Meta": {"k8s-namespace": namespace, "pod-name": pod}, "Address": address_of(pod), "CreateIndex": 99 - age}
+    own = {"Meta": {"k8s-namespace": namespace, "pod-name": pod}, "Address": address_of(pod), "CreateIndex": 99}
     return [{"ID": pod, "TaggedAddresses": tagged}, own | {"Kind": "connect-proxy", "Proxy": proxy}]
 
 
@@ -52,12 +52,13 @@ def service(selected, ports=None, name="api", unready="", annotations=None, **sp
     )
 
 
-def state_of(services, pods, entries=()):
-    """Return the state. The pods are ready in the slice of the mesh's own Service."""
+def state_of(services, pods, entries=(), open_ports=()):
+    """Return the state. The pods are ready, and have these open ports, in the slices of the mesh's own Service."""
     proxies = read_proxies("node", {"Services": [each for pod in pods for each in pod]})
     slices = {Name("shop", found["metadata"]["name"]): read_slice(own) for found, own in services}
+    opened = [{"name": f"consul-open-{index}", "port": port} for index, port in enumerate(open_ports)]
     for proxy in proxies:
-        own = service(proxy.pod, name="consul-mesh-pods")[1] | {"ports": None}
+        own = service(proxy.pod, name="consul-mesh-pods")[1] | {"ports": opened or None}
         slices[Name(proxy.key.namespace, f"mesh-{proxy.pod}")] = read_slice(own)
     found = {Name("shop", each["metadata"]["name"]): read_service(each) for each, _ in services}
     return MeshState(proxies, [*map(read_entry, entries)], found, slices)

@@ -143,7 +143,7 @@ def _ignored_keys(settings: Settings) -> Iterator[str]:
     for entry in settings.config_entries:
         named = "an entry" if "configEntries" in settings.secrets else f"{entry['Kind']}/{entry['Name']}"
         for problem in ignored_options({**entry}):
-            yield f"{PROJECT}:configEntries: for the stack's Envoys, in {named}, {problem}"
+            yield f"{PROJECT}:configEntries: {named}: {problem}"
 
 
 def _refusal_alert(naming: Naming, settings: Settings) -> dict[str, Any]:

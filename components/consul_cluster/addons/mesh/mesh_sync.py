@@ -1,13 +1,13 @@
 """The pods that give the mesh's instances the readiness of their pods: README.md beside this file, The mesh sync."""
 
 import pulumi
-from pulumi_kubernetes.core.v1 import Service
+from pulumi_kubernetes.core.v1 import Service, ServicePortArgsDict, ServiceSpecArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.catalog.names import pods_service
 from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
 from consul_cluster.addons.mesh.mesh_waivers import MESH_SERVICE_WAIVER
-from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, STATUS_PORT
+from consul_cluster.addons.mesh.names import MESH_LABELS, MESH_SYNC, NODE_PREFIX, OPEN_PORT_NAMES, STATUS_PORT
 from consul_cluster.addons.syncs.program.mesh.sync import Config
 from consul_cluster.addons.syncs.sync_pods import (
     EVENTS_RULE,
@@ -27,7 +27,7 @@ from consul_cluster.kubernetes.metadata import with_extra
 def create_pods_service(
     name: str, namespace: pulumi.Input[str], cluster: AddOnCluster, opts: pulumi.ResourceOptions
 ) -> Service:
-    """Create the Service whose EndpointSlices have the readiness of the mesh's pods in a namespace."""
+    """Create the Service whose EndpointSlices have the readiness and the open ports of a namespace's pods."""
     metadata = with_extra(
         {
             "namespace": namespace,
@@ -37,7 +37,12 @@ def create_pods_service(
         },
         cluster.settings.extra_metadata.services,
     )
-    return Service(name, metadata=metadata, spec={"cluster_ip": "None", "selector": MESH_LABELS}, opts=opts)
+    # Nobody calls these numbers. Kubernetes puts the numbers of each pod's named ports into the slices.
+    ports: list[ServicePortArgsDict] = [
+        {"name": each, "port": number, "target_port": each} for number, each in enumerate(OPEN_PORT_NAMES, 1)
+    ]
+    spec: ServiceSpecArgsDict = {"cluster_ip": "None", "selector": MESH_LABELS, "ports": ports}
+    return Service(name, metadata=metadata, spec=spec, opts=opts)
 
 
 def mesh_sync_program(naming: Naming, settings: Settings) -> SyncProgram:
@@ -50,15 +55,15 @@ def mesh_sync_program(naming: Naming, settings: Settings) -> SyncProgram:
         status_port=STATUS_PORT,
         kinds=[*SERVICE_KINDS, INTENTIONS],
         stack_mark=MARK,
+        domain=settings.domain,
     )
-    rules = [SLICES_RULE, SERVICES_RULE]
     return SyncProgram(
         MESH_SYNC,
         "mesh",
         config,
-        rules,
+        [SLICES_RULE, SERVICES_RULE],
         NEW_PODS_FIRST,
-        [EVENTS_RULE],
-        settings.mesh_namespaces,
-        token_generation(settings),
+        namespace_rules=[EVENTS_RULE],
+        namespaces=settings.mesh_namespaces,
+        environment=token_generation(settings),
     )

@@ -44,15 +44,15 @@ _WORKING_DIR = "/consul/sync"
 class SyncProgram:
     """What the pods run: a package below program/, with its `Config`.
 
-    They have the token of `role`, the permissions `rules` in all namespaces, and `local_rules` in `namespaces`.
+    They have the token of `role`, `cluster_rules` in all namespaces, and `namespace_rules` in `namespaces`.
     """
 
     role: str
     package: str
     config: Any
-    rules: Sequence[Any]
+    cluster_rules: Sequence[Any]
     rolling_update: Mapping[str, int | str]
-    local_rules: Sequence[Any] = ()
+    namespace_rules: Sequence[Any] = ()
     namespaces: Sequence[str] = ()
     environment: Mapping[str, str] = field(default_factory=dict[str, str])
 
@@ -81,10 +81,10 @@ def token_generation(settings: Settings) -> dict[str, str]:
 def create_sync_pods(program: SyncProgram, cluster: AddOnCluster, core: HealthyCore) -> Deployment:
     """Create the Deployment with its program, its permissions and its PodDisruptionBudget."""
     name, settings, opts = cluster.naming.of(program.role), cluster.settings, core.steps.next()
-    grant_in_namespaces(cluster, name, program.namespaces, program.local_rules, opts)
-    if program.rules:
+    grant_in_namespaces(cluster, name, program.namespaces, program.namespace_rules, opts)
+    if program.cluster_rules:
         # One watch covers all namespaces, and some of them may not exist yet.
-        grant_in_all_namespaces(cluster, name, program.role, program.rules, opts)
+        grant_in_all_namespaces(cluster, name, program.role, program.cluster_rules, opts)
     labels = cluster.naming.workload_labels(name)
     volumes: list[VolumeArgsDict] = [
         tls_volume(core.files.server_secret),
@@ -96,7 +96,7 @@ def create_sync_pods(program: SyncProgram, cluster: AddOnCluster, core: HealthyC
     spread = {**node_spread(labels, required=True), "match_label_keys": ["pod-template-hash"]}
     spec = {
         **pod_spec(settings, name, [_container(name, program, cluster, core)], volumes),
-        "automount_service_account_token": bool(program.rules or program.local_rules),
+        "automount_service_account_token": bool(program.cluster_rules or program.namespace_rules),
         "topology_spread_constraints": [spread],
         # kube-score asks for an anti-affinity as well.
         "affinity": prefer_apart(labels),

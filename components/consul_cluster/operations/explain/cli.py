@@ -12,7 +12,7 @@ from consul_cluster.operations.explain.findings import as_lines, findings, up_to
 from consul_cluster.operations.explain.gateway_steps import gateway_steps
 from consul_cluster.operations.explain.rule_steps import rule_steps
 from consul_cluster.operations.explain.service_steps import service_steps
-from consul_cluster.operations.explain.transparent_calls import host_route, judged, mesh_state
+from consul_cluster.operations.explain.transparent_calls import bad_option, default_entries, host_route, mesh_state
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.server import Server, server_of
@@ -36,7 +36,7 @@ def explain(
     upstream: Annotated[
         str | None,
         typer.Argument(
-            help="A service or a Service that the pod calls, optionally with :PORT.",
+            help="The service, or with a transparent proxy the host, that the pod calls; optionally with :PORT.",
             metavar="[UPSTREAM]",
             show_default=False,
         ),
@@ -91,6 +91,7 @@ def _facts(server: Server, settings: Json, pod: Json, called: re.Match[str] | No
     if not is_transparent(pod) or addresses_of(pod, called[1]) or namespace not in settings.get("meshNamespaces", ()):
         return replace(gather(server, settings, pod, called[1]), called_port=port)
     host = re.split("[:/]", called[0])[0].removesuffix(".")
-    route = judged(server, host_route(mesh_state(server, settings), namespace, host, port))
-    facts = gather(server, settings, pod, route.service or None)
-    return replace(facts, route=route, called_port=route.port)
+    route = host_route(mesh_state(server, settings), namespace, host, port)
+    facts = gather(server, settings, pod, None if route.is_direct else route.service or None)
+    option = bad_option(default_entries(server), facts.service, route.service)
+    return replace(facts, route=route, called_port=route.port, bad_option=option)

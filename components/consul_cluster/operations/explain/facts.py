@@ -12,7 +12,6 @@ from consul_cluster.addons.config_entries.names import INTENTIONS, PROXY_DEFAULT
 from consul_cluster.addons.gateways.gateway_warnings import wrong_host
 from consul_cluster.addons.gateways.service_entries import ServiceEntries
 from consul_cluster.addons.mesh.names import ENVOY, OPEN_PORT_NAMES
-from consul_cluster.addons.syncs.program.teams.checks import ignored_options
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK, sole_owners
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
@@ -26,14 +25,15 @@ _CURL_ENVOY = ("curl", "--silent", "--fail", "--max-time", "10", "--unix-socket"
 class Route(NamedTuple):
     """Where a transparent proxy sends the calls for a host. It has failed if there is a `remedy`.
 
-    `service` is empty if they pass Envoy unchanged. `port` is the called one, unless it is a Service's.
-    `is_virtual` says that the calls need no Service.
+    `service` is empty outside the mesh. With `is_direct`, the calls reach its pods without Envoy, and with `is_virtual`
+    they need no Service. `port` is the called one, unless it is a Service's.
     """
 
     service: str
     text: str
     remedy: str = ""
     port: int | None = None
+    is_direct: bool = False
     is_virtual: bool = False
 
 
@@ -46,8 +46,7 @@ class Upstream:
     `envoy_clusters` is what the pod's Envoy knows; None if it does not answer. `namespaces` are those of its instances.
     `host_problem` says why the terminating gateway may send it a wrong Host, and what to do. `own_intention` is that
     for `name` itself. `ports` and `open_ports` are those of one instance in the mesh. `teams` has the namespace of each
-    service whose intentions the stack leaves to a team. `ignored` has the options of its service-defaults without
-    an effect.
+    service whose intentions the stack leaves to a team.
     """
 
     name: str
@@ -63,7 +62,6 @@ class Upstream:
     ports: Sequence[int] = ()
     open_ports: Sequence[int] = ()
     teams: Mapping[str, str] = field(default_factory=dict[str, str])
-    ignored: Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -74,7 +72,8 @@ class Facts:
     and `log` its last line. `logins` are the services for which the pod has a token. `entries` are those of
     /v1/health/service for the pod: more than one while it moves to another client. `namespaces` are those of all
     instances of its service. `called_port` is the upstream's port, if the question names one.
-    `rejections` counts the updates that Envoy has rejected. `route` is set if the call passes a transparent proxy.
+    `rejections` counts the updates that Envoy has rejected. `route` is set if the call passes a transparent proxy,
+    and `bad_option` is the text and the remedy for an option of a config entry that does not work with it.
     """
 
     settings: Json
@@ -89,6 +88,7 @@ class Facts:
     called_port: int | None = None
     rejections: int = 0
     route: Route | None = None
+    bad_option: tuple[str, str] | None = None
 
 
 def read_pod(server: Server, namespace: str, name: str) -> Json:
@@ -166,7 +166,6 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
     if (link := settings.get("terminatingGateway", {}).get(name)) is not None:
         addresses = settings.get("externalServices", {}).get(name, ())
         problem = wrong_host(name, addresses, live_entries(server), tls=bool(link.get("caSecret")))
-    defaults = server.call("config/service-defaults?stale")
     meshed = next((each["Service"] for each in instances if "mesh-sync" in (each["Node"]["Meta"] or ())), None)
     return Upstream(
         name,
@@ -180,9 +179,8 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
         own_intention=intentions[name] if name in intentions else _intention(server, source, name),
         cluster_ips=chain.get("ManualVirtualIPs") or (),
         ports=_ports(meshed) if meshed else (),
-        open_ports=open_ports(server, *map(meshed["Meta"].get, ("k8s-namespace", "pod-name"))) if meshed else (),
+        open_ports=_open_ports(server, meshed["Meta"]) if meshed else (),
         teams=_teams(server, settings) if settings.get("teamRules") else {},
-        ignored=[problem for each in defaults if each["Name"] == name for problem in ignored_options(each)],
     )
 
 
@@ -201,9 +199,9 @@ def _ports(instance: Json) -> list[int]:
     return [*dict.fromkeys([instance["Port"], *named])]
 
 
-def open_ports(server: Server, namespace: str, pod: str) -> list[int]:
-    """Return the open ports of a pod; none if it cannot be read."""
-    get = ["kubectl", f"--namespace={namespace}", "get", f"pod/{pod}", "--output=json"]
+def _open_ports(server: Server, meta: Json) -> list[int]:
+    """Return the open ports of an instance's pod; none if it cannot be read."""
+    get = ["kubectl", f"--namespace={meta.get('k8s-namespace')}", "get", f"pod/{meta.get('pod-name')}", "--output=json"]
     with suppress(OperationError):
         containers = json.loads(run(get, timeout_seconds=server.timeout_seconds))["spec"]["containers"]
         ports = (port for container in containers for port in container.get("ports", ()))

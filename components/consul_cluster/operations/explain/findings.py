@@ -90,9 +90,8 @@ def _steps(facts: Facts) -> Iterator[Finding]:
         yield from destination_steps(upstream, facts.settings)
     if (route := facts.route) and route.text:
         yield Finding("service", route.text, route.remedy)
-    if facts.upstream and facts.upstream.ignored:
-        text, _, remedy = facts.upstream.ignored[0].partition(". ")
-        yield Finding("rule", f"in service-defaults/{facts.upstream.name}, {text}", remedy)
+    if facts.bad_option:
+        yield Finding("rule", *facts.bad_option)
     yield from name_step(facts.service, facts.namespaces, facts.settings)
 
 

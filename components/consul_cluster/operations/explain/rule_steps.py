@@ -39,7 +39,8 @@ def _sync(server: Server, settings: Json, namespace: str) -> tuple[str, str]:
 
 
 def _reported(event: Json) -> tuple[str, str]:
-    remedy = "Correct these entries. The others are in effect: docs/how-to/addons/team-rules.md"
+    others = " The others are in effect" if event["reason"] == "Refused" else " All are in effect"
+    remedy = f"Correct these entries.{others}: docs/how-to/addons/team-rules.md"
     return "; ".join(event["message"].splitlines()), "" if event["type"] == "Normal" else remedy
 
 

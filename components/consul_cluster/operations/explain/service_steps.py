@@ -11,7 +11,7 @@ from consul_cluster.addons.syncs.program.mesh.differences import is_called
 from consul_cluster.addons.syncs.program.services.annotations import asks_for_registration
 from consul_cluster.operations.explain.facts import Json, read_object
 from consul_cluster.operations.explain.findings import Finding, name_step
-from consul_cluster.operations.explain.transparent_calls import judged, mesh_state, service_route
+from consul_cluster.operations.explain.transparent_calls import mesh_state, service_route
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
@@ -41,7 +41,7 @@ def _mesh_step(server: Server, settings: Json, name: Name) -> Finding | None:
     state = mesh_state(server, settings)
     if name not in state.services or not is_called(name, destinations(state).get(name, ""), state):
         return None
-    route = judged(server, service_route(state, name))
+    route = service_route(state, name)
     return Finding("mesh", route.text, route.remedy)
 
 

@@ -2,11 +2,10 @@
 
 import json
 import re
-from collections.abc import Sequence
-from ipaddress import ip_address
-from typing import Any, NamedTuple
+from collections.abc import Iterable, Sequence
+from typing import Any
 
-from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
+from consul_cluster.addons.config_entries.names import INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 from consul_cluster.addons.syncs.program.kubernetes import Name, name_of
 from consul_cluster.addons.syncs.program.mesh.cluster_ips import destinations
 from consul_cluster.addons.syncs.program.mesh.differences import (
@@ -15,7 +14,6 @@ from consul_cluster.addons.syncs.program.mesh.differences import (
     Difference,
     by_pod_address,
     differences,
-    name_in_dns,
 )
 from consul_cluster.addons.syncs.program.mesh.mesh_state import (
     MeshState,
@@ -27,22 +25,12 @@ from consul_cluster.addons.syncs.program.mesh.mesh_state import (
     read_slice,
 )
 from consul_cluster.addons.syncs.program.mesh.pods import OWN_NODES
-from consul_cluster.operations.explain.facts import Json, Route, open_ports
+from consul_cluster.addons.syncs.program.teams.checks import ignored_options
+from consul_cluster.operations.explain.facts import Json, Route
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import run
 
-_CLOSED = Difference(
-    "Calls bypass the mesh, and time out at a closed port",
-    "Make the pods' consul-cluster/port a target port, or list the target port in consul-cluster/open-ports",
-)
-
-
-class Direct(NamedTuple):
-    """A call that passes Envoy unchanged, and reaches a pod of the mesh. It fails unless these `ports` are open."""
-
-    proxy: Proxy
-    ports: Sequence[int]
-    failure: Route
+_SERVICE_NAME = re.compile(r"([^.]+)(?:\.([^.]+)(?:\.svc(?:\..*)?)?)?")
 
 
 def mesh_state(server: Server, settings: Json) -> MeshState:
@@ -53,26 +41,35 @@ def mesh_state(server: Server, settings: Json) -> MeshState:
         objects += json.loads(run(command, timeout_seconds=server.timeout_seconds))["items"]
     nodes = [each["Node"] for each in server.call(f"catalog/nodes?stale&{OWN_NODES}")]
     paths = {node: f"{node_path(node)}&stale" for node in nodes}
-    kinds = [f"config/{kind}?stale" for kind in (*SERVICE_KINDS, INTENTIONS)]
+    kinds = [f"config/{kind}?stale" for kind in (PROXY_DEFAULTS, *SERVICE_KINDS, INTENTIONS)]
     answers = server.prefetch(*kinds, *paths.values())
     return MeshState(
         [proxy for node, path in paths.items() for proxy in read_proxies(node, answers.call(path))],
         [read_entry(each) for path in kinds for each in answers.call(path)],
         {name_of(each): read_service(each) for each in objects if each["kind"] == "Service"},
         {name_of(each): read_slice(each) for each in objects if each["kind"] != "Service"},
+        settings.get("domain", "consul"),
     )
 
 
-def judged(server: Server, found: Route | Direct) -> Route:
-    """Return a route as it is, and judge a direct call by the pod's open ports."""
-    if isinstance(found, Route):
-        return found
-    if {*found.ports} <= {*open_ports(server, found.proxy.key.namespace, found.proxy.pod)}:
-        return Route("", f"calls go to the open ports {[*found.ports]}, without mutual TLS")
-    return found.failure
+def default_entries(server: Server) -> list[dict[str, Any]]:
+    """Return the entries proxy-defaults and service-defaults."""
+    return [each for kind in (PROXY_DEFAULTS, "service-defaults") for each in server.call(f"config/{kind}?stale")]
 
 
-def host_route(state: MeshState, namespace: str, host: str, port: int | None) -> Route | Direct:
+def bad_option(entries: Iterable[dict[str, Any]], caller: str, service: str) -> tuple[str, str] | None:
+    """Return the text and the remedy for an option that does not work in a transparent call to a service. Pure."""
+    owners = {"TransparentProxy.OutboundListenerPort": caller, "TransparentProxy.DialedDirectly": service}
+    for entry in entries:
+        for problem in ignored_options(entry):
+            owner = owners.get(problem.split()[0])
+            if owner and (entry["Kind"] == PROXY_DEFAULTS or entry["Name"] == owner):
+                text, _, remedy = problem.partition(". ")
+                return f"{entry['Kind']}/{entry['Name']}: {text}", remedy
+    return None
+
+
+def host_route(state: MeshState, namespace: str, host: str, port: int | None) -> Route:
     """Return the route of a call from a pod in a namespace. Pure."""
     aliases: set[Name] = set()
     while (name := _service_name(state, namespace, host)) and state.services[name].external_name:
@@ -82,14 +79,16 @@ def host_route(state: MeshState, namespace: str, host: str, port: int | None) ->
         host = state.services[name].external_name.removesuffix(".")
     if name:
         return service_route(state, name, port, host)
-    if virtual := re.match(r"([^.]+)\.virtual\.", host):
+    if virtual := re.fullmatch(rf"([^.]+)\.virtual\.(?:.+\.)?{re.escape(state.domain)}", host):
         return Route(virtual[1], f"{host} has the virtual IP of {virtual[1]}", port=port, is_virtual=True)
-    named = name_in_dns(host)
+    named = state.service_in_dns(host)
     if proxy := next((each for each in state.proxies if named == each.service or host == each.address), None):
-        return Direct(proxy, [port or proxy.port], _route("", host, [by_pod_address(proxy.service)]))
-    if named or aliases or _is_address(host):
-        return Route("", f"{host} is no Service and no pod of the mesh, so calls pass Envoy unchanged")
-    return _best_route(state, host.partition(".")[0])._replace(port=port)
+        return _direct(state, proxy, host, [port or proxy.port], [by_pod_address(proxy.service)])
+    if "." not in host:
+        return _best_route(state, host)._replace(port=port)
+    if (found := _SERVICE_NAME.fullmatch(host)) and any(each.namespace == found[2] for each in state.services):
+        return Route("", f"there is no Service {found[2]}/{found[1]}", f"List them: kubectl -n {found[2]} get services")
+    return Route("", f"{host} is no Service and no pod of the mesh, so calls pass Envoy unchanged")
 
 
 def _best_route(state: MeshState, service: str) -> Route:
@@ -104,26 +103,18 @@ def _best_route(state: MeshState, service: str) -> Route:
     return min(routes, key=lambda each: bool(each.remedy), default=Route(service, ""))
 
 
-def _is_address(host: str) -> bool:
-    try:
-        return bool(ip_address(host))
-    except ValueError:
-        return False
-
-
 def _service_name(state: MeshState, namespace: str, host: str) -> Name | None:
     """Return the Service with this address, or with this name in the DNS of a pod in the namespace."""
-    found = re.fullmatch(r"([^.]+)(?:\.([^.]+)(?:\.svc(?:\..*)?)?)?", host)
-    if found and (name := Name(found[2] or namespace, found[1])) in state.services:
+    if (found := _SERVICE_NAME.fullmatch(host)) and (name := Name(found[2] or namespace, found[1])) in state.services:
         return name
     # The name of a StatefulSet's pod is below that of its headless Service.
-    below = re.fullmatch(r"[^.]+\.([^.]+)(?:\.([^.]+)(?:\.svc(?:\..*)?)?)?", host)
+    below = _SERVICE_NAME.fullmatch(host.partition(".")[2])
     if below and (headless := state.services.get(name := Name(below[2] or namespace, below[1]))):
         return None if headless.cluster_ips else name
     return next((name for name, each in state.services.items() if host in each.cluster_ips + each.external_ips), None)
 
 
-def service_route(state: MeshState, name: Name, port: int | None = None, host: str = "") -> Route | Direct:
+def service_route(state: MeshState, name: Name, port: int | None = None, host: str = "") -> Route:
     """Return the route of the calls for a Service: by default, at all of its ports and addresses. Pure."""
     service, found, endpoints = state.services[name], destinations(state), state.endpoints_of[name]
     keys = [key for key, number in service.ports.items() if port in (None, number)]
@@ -140,12 +131,20 @@ def service_route(state: MeshState, name: Name, port: int | None = None, host: s
     for proxy, _, ports in endpoints:
         if proxy:
             targets = [ports[key] for key in keys if key in ports] if service.cluster_ips or not port else [port]
-            return Direct(proxy, targets or [proxy.port], _route("", _title(name), own or [_CLOSED]))
+            failure = own or [by_pod_address(proxy.service)]
+            return _direct(state, proxy, _title(name), targets or [proxy.port], failure)
     if own:
         return _route("", _title(name), own)
     if any(each.ready for each in endpoints):
         return Route("", f"{_title(name)} leads to no pod of the mesh, so calls pass Envoy unchanged")
     return Route("", f"{_title(name)} has no ready endpoint", "Check its selector, and make a pod ready")
+
+
+def _direct(state: MeshState, proxy: Proxy, title: str, ports: Sequence[int], failure: Sequence[Difference]) -> Route:
+    """Return the route of a call that passes Envoy unchanged, and reaches a pod of the mesh at these ports."""
+    if {*ports} <= state.open_ports_of[proxy.key]:
+        return Route(proxy.service, f"{title} leads to the open ports {[*ports]}, without mutual TLS", is_direct=True)
+    return _route(proxy.service, title, failure)._replace(is_direct=True)
 
 
 def _title(name: Name) -> str:

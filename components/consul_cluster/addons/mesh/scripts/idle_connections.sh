@@ -1,12 +1,14 @@
 # The part of join.sh that makes Envoy close its idle HTTP connections when the intentions are narrowed:
 # mesh/README.md, Narrowed intentions.
 
-# Print a line for each grant of the HTTP listeners on standard input. An intention for one more caller only adds lines.
+# Print a line for each grant of the HTTP listeners on standard input.
+# One more caller only adds a line, unless Consul excludes that caller from a line for `*`.
 grants() {
     jq --compact-output --sort-keys '.configs[]?.active_state.listener.filter_chains[]? | .filter_chain_match as $chain
-        | .filters[].typed_config.http_filters[]? | select(.name | test("rbac|jwt")) | .typed_config
-        | if .rules == null or .rules.action == "DENY" then {$chain, whole: .}
-          else .rules.policies[]? | {$chain, who: (.principals[] | .or_ids.ids[]? // .), what: .permissions[]} end'
+        | .filters[].typed_config.http_filters[]? | select(.name | test("rbac|jwt"))
+        | if (.name | test("jwt")) or .typed_config.rules.action == "DENY" then {$chain, whole: .}
+          else .typed_config.rules.policies[]?
+            | {$chain, who: (.principals[] | .or_ids.ids[]? // .), what: .permissions[]} end'
 }
 
 # The listeners of a pod and of the terminating gateway that apply intentions. Envoy leaves out the private keys.
@@ -21,12 +23,14 @@ set_pressure() { echo "$1" >pressure.next && mv pressure.next pressure; }
 # `apply_grants LISTENERS`: the file `grants` changes last, so a sidecar that restarts in between repeats this.
 apply_grants() {
     printf %s "$1" | grants >grants.next || return
-    if jq --null-input --exit-status --slurpfile old grants --slurpfile new grants.next '$old - $new != []' >/dev/null; then
+    if jq --null-input --slurpfile old grants --slurpfile new grants.next '$old - $new | length' | grep -qvx 0; then
         echo "The intentions are narrowed: Envoy closes its idle HTTP connections"
         set_pressure 1 && sleep 3 && set_pressure 0
     fi
     mv grants.next grants
 }
+
+has_intentions() { [ "${PORT-}" ] || [ "${GATEWAY_KIND-}" = terminating-gateway ]; }
 
 # Ask more often until Envoy has its first listener, so that its first grants are known.
 follow_intentions() {

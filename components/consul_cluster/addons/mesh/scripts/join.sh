@@ -118,7 +118,7 @@ main() {
     grep -qsF "\"$POD_IP\"" envoy.yaml || rm -f envoy.yaml
     touch header config
     set_pressure 0
-    if [ "${PORT-}" ] || [ "${GATEWAY_KIND-}" = terminating-gateway ]; then follow_intentions & fi
+    if [ "$MESH_LABEL" = true ] && has_intentions; then follow_intentions & fi
     while :; do
         if config_is_due "$config_seconds" || [ ! -s config ]; then read_config; fi
         [ ! -s config ] || take_step

@@ -9,4 +9,4 @@ ENTRY = {"Kind": "proxy-defaults", "Name": "global", "TransparentProxy": {"Diale
 def test_an_option_without_an_effect_gets_a_warning():
     mesh = {"client_namespaces": ["shop"], "mesh_namespaces": ["shop"], "register_pods": True}
     (warning,) = added(development(**mesh, config_entries=[ENTRY])).warnings
-    assert "in proxy-defaults/global, TransparentProxy.DialedDirectly has no effect" in warning
+    assert "proxy-defaults/global: TransparentProxy.DialedDirectly has no effect" in warning

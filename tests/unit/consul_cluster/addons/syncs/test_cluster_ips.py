@@ -11,7 +11,7 @@ from consul_cluster.addons.syncs.program.mesh.pods import PodKey
 from tests.support.mesh_states import address_of, allow, entry, meshed, service, state_of
 
 SPLITTER = entry("splitter", "api")
-PODS = [meshed("one", age=1), meshed("two")]
+PODS = [meshed("one"), meshed("two")]
 
 
 def assigned(selected, pods=PODS, entries=(), **spec):
@@ -40,10 +40,11 @@ def test_a_service_without_a_cluster_ip_loses_its_addresses():
         ("", {"entries": [SPLITTER]}, "api"),
         ("", {"entries": [SPLITTER], "pods": [meshed("api", namespace="bank")]}, ""),
         ("outside", {"entries": [SPLITTER]}, ""),
-        # Of several services: one that is ready, that callers may call, that has most pods, and that is oldest.
+        # Of several services: one that is ready, that callers may call, that has most pods, and with the oldest entry.
         ("one two", {"unready": "one"}, "two"),
         ("one two", {"pods": [*PODS, meshed("web", Mode="transparent")], "entries": [allow("two", "web")]}, "two"),
         ("one two more", {"pods": [*PODS, meshed("more", "two")]}, "two"),
+        ("one two", {"entries": [allow("one", "web") | {"CreateIndex": 2}, allow("two", "web")]}, "two"),
         ("one two", {}, "one"),
     ],
 )
@@ -55,7 +56,7 @@ def test_a_udp_port_and_the_wildcard_get_no_address():
     made = service("one")
     made[1]["ports"][0]["protocol"] = "UDP"
     state = state_of([made], PODS[:1], [allow("*", "web")])
-    assert assignments(state, destinations(state)) == {"one": Assignment(98, ())}
+    assert assignments(state, destinations(state)) == {"one": Assignment(99, ())}
 
 
 def test_the_hash_is_that_of_earlier_releases():

@@ -15,10 +15,11 @@ BLUE, GREEN, CANARY = meshed("blue", "api"), meshed("green", "api"), meshed("can
 TWO_PORTS = meshed("blue", "api", 8080, 9080)
 SPLITTER = entry("splitter", "api", Splits=[{"Weight": 90}, {"Weight": 10, "Service": "canary"}])
 STICKY = entry("resolver", "api", LoadBalancer={"Policy": "maglev", "HashPolicies": [{"SourceIP": True}]})
+ALL_HTTP = {"Kind": "proxy-defaults", "Name": "global", "Config": {"protocol": "http"}}
 
 
-def warnings(made, pods=(BLUE,), entries=(), callers=(WEB,), intentions=(ALL,)):
-    return problems_of(state_of([made], [*pods, *callers], [*entries, *intentions])).get(API, [""])[:-1]
+def warnings(made, pods=(BLUE,), entries=(), callers=(WEB,), intentions=(ALL,), open_ports=()):
+    return problems_of(state_of([made], [*pods, *callers], [*entries, *intentions], open_ports)).get(API, [""])[:-1]
 
 
 @pytest.mark.parametrize(
@@ -28,9 +29,13 @@ def warnings(made, pods=(BLUE,), entries=(), callers=(WEB,), intentions=(ALL,)):
         (service("blue green", unready="green"), {"pods": [BLUE, GREEN]}),
         (service("blue"), {"pods": [BLUE, meshed("job", "api", 0)]}),
         (service("blue starting", unready="starting"), {}),
-        (service("blue", {9090: 9090}, type="LoadBalancer", internalTrafficPolicy="Local"), {}),
+        (service("blue", {9090: 9090}, type="LoadBalancer", internalTrafficPolicy="Local"), {"open_ports": [9090]}),
+        (service("blue", type="NodePort"), {"open_ports": [8080]}),
+        (service("blue", clusterIP="None"), {"open_ports": [8080]}),
+        (service("", clusterIP="", type="ExternalName", externalName="api.service.example.com"), {}),
         (service("outside", sessionAffinity="ClientIP", clusterIP="None"), {}),
-        (service("blue", sessionAffinity="ClientIP"), {"entries": [STICKY]}),
+        (service("blue", sessionAffinity="ClientIP"), {"entries": [STICKY, entry("defaults", "api", Protocol="http")]}),
+        (service("blue", sessionAffinity="ClientIP"), {"entries": [STICKY, ALL_HTTP]}),
         (service("blue", annotations={"service.kubernetes.io/topology-mode": "Disabled"}), {}),
         (service("blue canary"), {"pods": [BLUE, CANARY], "entries": [SPLITTER]}),
         (service("canary"), {"pods": [CANARY], "entries": [entry("resolver", "api", Redirect={"Service": "canary"})]}),
@@ -53,7 +58,10 @@ def test_a_service_that_is_followed_gets_no_warning(made, options):
         (service("blue outside"), {}, "Some selected pods get no calls"),
         (service("blue", {80: 8080, 90: 9090}), {}, "port 90 reach the pods' port 8080, not 9090. Move the port 90"),
         (service("blue", {80: 8080, 90: 9080}), {"pods": [TWO_PORTS]}, "not 9080. List api:8080, api:9080"),
-        (service("blue", {90: 9080}), {"pods": [TWO_PORTS]}, "port 90 time out. List api:8080, api:9080"),
+        (service("blue", {90: 9080}), {"pods": [TWO_PORTS]}, "closed port 9080. List api:8080, api:9080"),
+        (service("blue", {80: 8081}), {}, "port 80 time out at the closed port 8081. Correct the targetPort"),
+        (service("", {80: 8080, 90: 9090}), {"entries": [SPLITTER]}, "all ports reach the pods' first port"),
+        (service("blue", sessionAffinity="ClientIP"), {"entries": [STICKY]}, "Give the service Protocol http"),
         (service("blue", {53: 8080}), {}, "port 53 bypass the mesh"),
         (service("blue", sessionAffinity="ClientIP"), {}, "Despite sessionAffinity = ClientIP"),
         (service("blue", internalTrafficPolicy="Local"), {}, "all nodes"),
@@ -88,7 +96,7 @@ def test_the_ninth_service_of_one_destination_gets_a_warning():
     [
         ({"intentions": [allow("api", "*")]}, 1),
         ({"intentions": [entry("intentions", "api", Sources=[{"Name": "web", "Permissions": [{}]}])]}, 1),
-        ({"intentions": [entry("intentions", "api", Sources=[{"Name": "web", "Action": "deny"}])]}, 0),
+        ({"intentions": [entry("intentions", "api", Sources=[{"Name": "web", "Action": "deny"}]), ALL]}, 0),
         ({"intentions": [allow("other", "web")]}, 0),
         ({"callers": [meshed("web")]}, 0),
         ({"callers": [meshed("web", Mode="transparent", Upstreams=[{"DestinationName": "api"}])]}, 0),

@@ -48,7 +48,7 @@ def test_a_pod_that_has_written_outdated_addresses_corrects_them_and_tells_the_e
         sync._publish(wanted, consul.defaults)
 
     consul = Addresses()
-    late, quick = (ClusterIpSync(Pod(consul, None, None), None, [], [], {}) for _ in range(2))
+    late, quick = (ClusterIpSync(Pod(consul, None, None), None, [], [], {}, "consul") for _ in range(2))
     consul.delay = lambda: publish(quick, NEW)
     with pytest.raises(OvertakenError):
         publish(late, OLD)
@@ -64,7 +64,7 @@ def test_a_pod_that_has_written_outdated_addresses_corrects_them_and_tells_the_e
 
 def test_a_pod_that_repeats_a_write_between_the_others_write_and_its_hash_tells_the_envoys():
     consul = Addresses()
-    late, quick = (ClusterIpSync(Pod(consul, None, None), None, [], [], {}) for _ in range(2))
+    late, quick = (ClusterIpSync(Pod(consul, None, None), None, [], [], {}, "consul") for _ in range(2))
     quick._publish(OLD, consul.defaults)
 
     def overtaken_check_and_set(*arguments):

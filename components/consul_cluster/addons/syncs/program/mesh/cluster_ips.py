@@ -3,6 +3,7 @@
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Mapping
+from math import inf
 from typing import NamedTuple
 
 from ..client import Json, encoded
@@ -40,9 +41,10 @@ def _destination(name: Name, state: MeshState) -> str:
     if len(counts) <= 1:
         return next(iter(counts), "")
 
-    def rank(service: str) -> tuple[int, int, int]:
-        oldest = min(proxy.create_index for proxy in state.proxies_of[service])
-        return len(state.transparent_callers(service)), counts[service], -oldest
+    def rank(service: str) -> tuple[bool, int, float]:
+        # Unlike the age of the pods, that of the entries outlasts a rollout.
+        oldest = min((entry.create_index for entry in state.entries_of[service]), default=inf)
+        return state.has_transparent_caller(service), counts[service], -oldest
 
     # An address can lead to only one service. Without one, all calls would fail.
     return max(sorted(counts), key=rank)

@@ -43,10 +43,17 @@ class ClusterIpSync(Sync[Scope]):
     rest_seconds = 0.5
 
     def __init__(
-        self, pod: Pod, pods: Watch[Pods], namespaces: Sequence[str], kinds: Sequence[str], mark: Mapping[str, str]
+        self,
+        pod: Pod,
+        pods: Watch[Pods],
+        namespaces: Sequence[str],
+        kinds: Sequence[str],
+        mark: Mapping[str, str],
+        domain: str,
     ) -> None:
         super().__init__()
         self._consul, self._pods, self._namespaces, self._kinds, self._mark = pod.consul, pods, namespaces, kinds, mark
+        self._domain = domain
         self.services = Watch(pod.kubernetes, SERVICES, namespaces, read_service)
         self.slices = Watch(pod.kubernetes, SLICES, namespaces, read_slice)
         self.services.feed(self, lambda _name, _old, _new: [Scope.CHANGES])
@@ -75,7 +82,8 @@ class ClusterIpSync(Sync[Scope]):
         # This comes first, so that its check-and-set fails if the other pod has written something newer.
         defaults, self._published = self._read_defaults(), ""
         self._proxies = self._read_proxies(each["Node"] for each in self._consul.read(f"catalog/nodes?{OWN_NODES}"))
-        self._entries = [read_entry(each) for kind in self._kinds for each in self._consul.read(f"config/{kind}")]
+        entries = (each for kind in self._kinds for each in self._consul.read(f"config/{kind}"))
+        self._entries = [*map(read_entry, [defaults, *entries])]
         services, slices = dict[Name, Service](), dict[Name, Slice]()
         for namespace in self._namespaces:
             services |= self.services.current(namespace)
@@ -99,7 +107,7 @@ class ClusterIpSync(Sync[Scope]):
     def _assignments(self, services: Mapping[Name, Service], slices: Mapping[Name, Slice]) -> dict[str, Assignment]:
         ordered = dict(sorted(services.items(), key=lambda each: self._namespaces.index(each[0].namespace)))
         proxies = [proxy for node in sorted(self._proxies) for proxy in self._proxies[node]]
-        state = MeshState(proxies, self._entries, ordered, slices)
+        state = MeshState(proxies, self._entries, ordered, slices, self._domain)
         found = assignments(state, destinations(state))
         self.latest = state
         return found

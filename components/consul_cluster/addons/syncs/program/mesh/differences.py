@@ -3,9 +3,8 @@
 The mesh sync reports these differences in Events, and `explain` fails at them.
 """
 
-import re
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ..kubernetes import Name
@@ -20,9 +19,9 @@ _DNS_PORT = 53
 _MOST_NAMES = 3
 
 _OPEN_PORT = "give the pods another port in consul-cluster/open-ports, and that port a Service of its own"
-_NEAR = f"Remove it. For calls that must stay near the caller, {_OPEN_PORT}"
+_NEAR = f"Remove {{}}. For calls that must stay near the caller, {_OPEN_PORT}"
 
-# What happens despite each of a Service's `options`, and the remedy. The other options are about zones.
+# What happens despite each of a Service's `options`, and the remedy for that key. The other options are about zones.
 _OPTIONS = {
     "sessionAffinity": (
         "the calls of one pod go to any pod",
@@ -31,7 +30,7 @@ _OPTIONS = {
     "internalTrafficPolicy": ("calls go to the pods of all nodes", _NEAR),
     "publishNotReadyAddresses": (
         "only healthy instances get calls",
-        "Remove it, and give the pods consul-cluster/check: tcp, with which they get calls while they are not ready",
+        "Remove {}, and give the pods consul-cluster/check: tcp, with which they get calls while they are not ready",
     ),
 }
 _ZONES = ("calls go to the pods of all zones", _NEAR)
@@ -45,9 +44,9 @@ class Difference(NamedTuple):
     port: int | None = None
 
 
-# They cannot be virtual IPs: several Services, or a node, may share such an address.
+# External addresses cannot be virtual IPs: several Services, or a node, may share one.
 EXTERNAL = Difference(
-    "Calls for a node port, a load balancer or an external IP bypass the mesh, and time out unless the port is open",
+    "Calls for a node port, a load balancer or an external IP bypass the mesh, and time out",
     f"Call the cluster IP of a Service with the type ClusterIP. For calls from outside, {_OPEN_PORT}",
 )
 
@@ -64,10 +63,10 @@ def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name
     found, counts = dict[Name, list[Difference]](), Counter[str]()
     for name, service in state.services.items():
         destination, endpoints = destinations.get(name, ""), state.endpoints_of[name]
-        own = [*_of_address(service, endpoints, state), *_of_ports(service, destination, endpoints)]
+        own = [*_of_address(service, endpoints, state), *_of_ports(service, destination, endpoints, state)]
         if destination:
             counts[destination] += 1
-            own += _of_count(destination, counts[destination])
+            own += _too_many_services(destination, counts[destination])
             own += _of_selector(destination, endpoints, serving[destination], state)
             own += _of_options(service, destination, state)
         if own:
@@ -78,33 +77,32 @@ def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name
 def is_called(name: Name, destination: str, state: MeshState) -> bool:
     """Return whether a pod may call a Service through its transparent proxy."""
     selected = {each.proxy.service for each in state.endpoints_of[name] if each.proxy}
-    services = {destination, name_in_dns(state.services[name].external_name), *selected} - {""}
-    return any(state.transparent_callers(service) for service in services)
+    services = {destination, state.service_in_dns(state.services[name].external_name), *selected} - {""}
+    return any(state.has_transparent_caller(service) for service in services)
 
 
 def by_pod_address(service: str) -> Difference:
     """Return the difference for a name whose DNS records are the addresses of a service's pods."""
     return Difference(
-        "Calls go to the pods' addresses, so they bypass the mesh, and time out unless the port is open",
+        "Calls go to the pods' addresses, so they bypass the mesh, and time out at a closed port",
         f"Call a Service with a cluster IP, or list {service} in the caller's consul-cluster/upstreams",
     )
 
 
-def name_in_dns(host: str) -> str:
-    """Return the service of a name such as TAG.SERVICE.service.consul, or an empty string."""
-    found = re.search(r"([^.]+)\.service\.", host)
-    return found[1] if found else ""
-
-
-def _of_address(service: Service, endpoints: Iterable[Endpoint], state: MeshState) -> Iterator[Difference]:
-    if (named := name_in_dns(service.external_name)) and state.proxies_of[named]:
+def _of_address(service: Service, endpoints: Sequence[Endpoint], state: MeshState) -> Iterator[Difference]:
+    """Yield the addresses of a Service that do not lead into the mesh."""
+    named = state.service_in_dns(service.external_name)
+    if any(each.port and each.port not in state.open_ports_of[each.key] for each in state.proxies_of[named]):
         yield by_pod_address(named)
-    proxy = next((each.proxy for each in endpoints if each.proxy and each.service), None)
-    if proxy and service.is_exposed:
+    meshed = (each.proxy for each in endpoints if each.proxy and each.service)
+    if not (proxy := next((each for each in meshed if each.port not in state.open_ports_of[each.key]), None)):
+        return
+    if service.is_exposed:
         yield EXTERNAL
-    if proxy and not service.cluster_ips:
-        yield by_pod_address(proxy.service)
-    elif proxy and [":" in each for each in service.cluster_ips] != [":" in proxy.address]:
+    if not service.cluster_ips:
+        text, remedy, _ = by_pod_address(proxy.service)
+        yield Difference(text, f"{remedy}. If nobody calls this Service, remove its ports")
+    elif [":" in each for each in service.cluster_ips] != [":" in proxy.address]:
         family = "IPv6" if ":" in proxy.address else "IPv4"
         yield Difference(
             f"Only the first cluster IP leads into the mesh, and only if it is an {family} address",
@@ -112,26 +110,34 @@ def _of_address(service: Service, endpoints: Iterable[Endpoint], state: MeshStat
         )
 
 
-def _of_ports(service: Service, destination: str, endpoints: Iterable[Endpoint]) -> Iterator[Difference]:
+def _of_ports(
+    service: Service, destination: str, endpoints: Sequence[Endpoint], state: MeshState
+) -> Iterator[Difference]:
     """Yield the ports that do not lead to their targets. Consul looks only at a call's address."""
+    if destination and not endpoints and len(service.ports) > 1:
+        yield Difference("Calls for all ports reach the pods' first port", "Keep one port")
     for endpoint in endpoints:
-        for key, target in endpoint.ports.items():
-            proxy, port = endpoint.proxy, service.ports.get(key)
-            if not (proxy and port):
+        if not (proxy := endpoint.proxy) or (destination and not endpoint.service):
+            continue
+        for port, target in ((port, endpoint.ports.get(key)) for key, port in service.ports.items()):
+            is_open = target in state.open_ports_of[proxy.key]
+            if target == proxy.port and port == _DNS_PORT and not is_open:
+                yield Difference(f"Calls for the port {port} bypass the mesh", "Give the Service another port", port)
+            if target is None or target == proxy.port or (is_open and not destination):
                 continue
-            effect = f"reach the pods' port {proxy.port}, not {target}" if destination else "time out"
             if target in proxy.other_ports:
                 listed = f"{proxy.service}:{proxy.port}, {proxy.service}:{target}"
                 remedy = f"List {listed} in the caller's consul-cluster/upstreams, and call {proxy.service}:{target}"
-                yield Difference(f"Calls for the port {port} {effect}", remedy, port)
-            elif target != proxy.port and endpoint.service and destination:
-                remedy = f"Move the port {port} to a Service of its own, and list {target} in consul-cluster/open-ports"
-                yield Difference(f"Calls for the port {port} {effect}", remedy, port)
-            elif target == proxy.port and port == _DNS_PORT:
-                yield Difference(f"Calls for the port {port} bypass the mesh", "Give the Service another port", port)
+            elif destination:
+                opening = "" if is_open else f", and list {target} in consul-cluster/open-ports"
+                remedy = f"Move the port {port} to a Service of its own{opening}"
+            else:
+                remedy = f"Correct the targetPort, or list {target} in consul-cluster/port or consul-cluster/open-ports"
+            effect = f"reach the pods' port {proxy.port}, not" if destination else "time out at the closed port"
+            yield Difference(f"Calls for the port {port} {effect} {target}", remedy, port)
 
 
-def _of_count(destination: str, position: int) -> Iterator[Difference]:
+def _too_many_services(destination: str, position: int) -> Iterator[Difference]:
     if position > MOST_ADDRESSES:
         yield Difference(
             f"Calls time out, because {MOST_ADDRESSES} other Services lead to {destination}, and Consul allows no more",
@@ -140,10 +146,10 @@ def _of_count(destination: str, position: int) -> Iterator[Difference]:
 
 
 def _of_selector(
-    destination: str, endpoints: Iterable[Endpoint], serving: set[Name], state: MeshState
+    destination: str, endpoints: Sequence[Endpoint], serving: set[Name], state: MeshState
 ) -> Iterator[Difference]:
     """Yield the differences between the pods that a Service selects, and those that get its calls."""
-    if not (endpoints := [*endpoints]):
+    if not endpoints:
         return
     selected = {Name(each.proxy.key.namespace, each.proxy.pod) for each in endpoints if each.proxy}
     if serving - selected:
@@ -160,10 +166,10 @@ def _of_selector(
         )
     if "" in ready:
         yield Difference(
-            "Some selected pods get no calls: they are outside the mesh, or consul-cluster/port is no target port",
+            "Some selected pods get no calls: they are outside the mesh, or no targetPort is their consul-cluster/port",
             "Give all pods the same annotations, or leave these out of the selector",
         )
-    if destination in state.transparent_callers(destination):
+    if state.calls_transparently(destination, destination):
         yield Difference(
             f"Calls from the pods of {destination} time out: a transparent proxy does not lead to its own service",
             f"Add {destination}:PORT to their consul-cluster/upstreams",
@@ -179,7 +185,9 @@ def _reached(service: str, state: MeshState) -> set[str]:
 
 
 def _of_options(service: Service, destination: str, state: MeshState) -> Iterator[Difference]:
+    # Consul accepts the hash for every protocol, and applies it only to HTTP requests.
+    hashes = any(entry.hashes_source_ip for entry in state.entries_of[destination])
     for key, value in service.options.items():
-        if key != "sessionAffinity" or not any(entry.hashes_source_ip for entry in state.entries_of[destination]):
+        if not (key == "sessionAffinity" and hashes and state.protocol_of(destination) != "tcp"):
             effect, remedy = _OPTIONS.get(key, _ZONES)
-            yield Difference(f"Despite {key} = {value}, {effect}", remedy)
+            yield Difference(f"Despite {key} = {value}, {effect}", remedy.format(key))

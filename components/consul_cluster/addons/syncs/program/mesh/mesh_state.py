@@ -1,7 +1,8 @@
 """What decides where a transparent call goes: Consul's proxies and entries, and Kubernetes' Services. Pure."""
 
+import re
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
@@ -13,6 +14,9 @@ from .pods import PodKey
 
 # Only a pod with several ports has tagged addresses on its instance.
 _PROXIES_AND_PORTS = quote('Kind == "connect-proxy" or TaggedAddresses is not empty')
+
+# The Service that selects all pods of the mesh has ports with these names, so its slices have the open ports.
+_OPEN_PORT_PREFIX = "consul-open-"
 
 _TOPOLOGY_ANNOTATIONS = ("service.kubernetes.io/topology-mode", "service.kubernetes.io/topology-aware-hints")
 
@@ -32,17 +36,18 @@ class Proxy(NamedTuple):
 
 
 class Entry(NamedTuple):
-    """A config entry that gives its name a virtual IP.
+    """A config entry. It gives its name a virtual IP, unless that is `*`, as for proxy-defaults.
 
-    `callers` are the sources that it allows at least some calls, and `targets` the services to which it sends calls.
+    `callers` says of each source whether it may make any calls. `targets` are the services to which it sends calls.
     """
 
     kind: str
     name: str
     create_index: int
-    callers: frozenset[str] = frozenset()
+    callers: Mapping[str, bool] = {}
     targets: frozenset[str] = frozenset()
     hashes_source_ip: bool = False
+    protocol: str = ""
 
 
 class Service(NamedTuple):
@@ -113,17 +118,17 @@ def read_proxies(node: str, answer: Json | None) -> list[Proxy]:
 
 def read_entry(found: Json) -> Entry:
     """Return what the sync needs of a config entry, as Consul prints it."""
-    sources = (each for each in _maps(found, "Sources") if each.get("Action") != "deny" and not each.get("Peer"))
     destinations = (route.get("Destination") for route in _maps(found, "Routes"))
     places = filter(None, [*destinations, *_maps(found, "Splits"), found.get("Redirect")])
     policies = _maps(found.get("LoadBalancer") or {}, "HashPolicies")
     return Entry(
         found["Kind"],
-        found["Name"],
-        found["CreateIndex"],
-        frozenset(each["Name"] for each in sources),
+        "*" if found["Kind"] == "proxy-defaults" else found["Name"],
+        found.get("CreateIndex", 0),
+        {each["Name"]: each.get("Action") != "deny" for each in _maps(found, "Sources") if not each.get("Peer")},
         frozenset(each["Service"] for each in places if each.get("Service")),
         any(each.get("SourceIP") for each in policies),
+        str(found.get("Protocol") or dict[str, str](found.get("Config") or ()).get("protocol", "")).lower(),
     )
 
 
@@ -175,6 +180,7 @@ class MeshState:
     entries: Sequence[Entry]
     services: Mapping[Name, Service]
     slices: Mapping[Name, Slice]
+    domain: str = "consul"
 
     @cached_property
     def proxies_of(self) -> defaultdict[str, list[Proxy]]:
@@ -207,15 +213,49 @@ class MeshState:
         return found
 
     @cached_property
-    def _listed_by(self) -> dict[str, frozenset[str]]:
+    def open_ports_of(self) -> defaultdict[PodKey, set[int]]:
+        """Return the open ports of each pod."""
+        found = defaultdict[PodKey, set[int]](set)
+        for proxy, _, ports in (each for own in self.endpoints_of.values() for each in own):
+            if proxy:
+                found[proxy.key] |= {port for name, port in ports.items() if name.startswith(_OPEN_PORT_PREFIX)}
+        return found
+
+    @cached_property
+    def _upstreams_of_transparent(self) -> dict[str, frozenset[str]]:
         """Return the services with a transparent proxy, each with the upstreams that all such pods list."""
         found: dict[str, frozenset[str]] = {}
         for proxy in (each for each in self.proxies if each.transparent):
             found[proxy.service] = found.get(proxy.service, proxy.upstreams) & proxy.upstreams
         return found
 
-    def transparent_callers(self, service: str) -> set[str]:
-        """Return the services that may call a service, and have no other way than their transparent proxy."""
-        allowed = {name for entry in (*self.entries_of[service], *self.entries_of["*"]) for name in entry.callers}
-        callers: Iterable[str] = self._listed_by.keys() - ({service} - allowed) if "*" in allowed else allowed
-        return {each for each in callers if each in self._listed_by and service not in self._listed_by[each]}
+    def has_transparent_caller(self, service: str) -> bool:
+        """Return whether `calls_transparently` holds for any caller."""
+        sources = [name for own in self._intentions(service) for name, allowed in own.items() if allowed]
+        callers = self._upstreams_of_transparent if "*" in sources else sources
+        return any(self.calls_transparently(caller, service) for caller in callers)
+
+    def calls_transparently(self, caller: str, service: str) -> bool:
+        """Return whether a caller may call a service, and has no other way than its transparent proxy.
+
+        A service counts as its own caller only if an intention names it.
+        """
+        if service in self._upstreams_of_transparent.get(caller, (service,)):
+            return False
+        names = (caller,) if caller == service else (caller, "*")
+        return next((own[name] for own in self._intentions(service) for name in names if name in own), False)
+
+    def _intentions(self, service: str) -> list[Mapping[str, bool]]:
+        """Return the `callers` of the entries that apply to a service, in the order of their precedence."""
+        return [entry.callers for name in (service, "*") for entry in self.entries_of[name] if entry.callers]
+
+    def protocol_of(self, service: str) -> str:
+        """Return the protocol with which callers speak to a service."""
+        return next(
+            (each.protocol for name in (service, "*") for each in self.entries_of[name] if each.protocol), "tcp"
+        )
+
+    def service_in_dns(self, host: str) -> str:
+        """Return the service of a name such as TAG.SERVICE.service.consul, or an empty string."""
+        found = re.search(rf"([^.]+)\.service\.(?:.+\.)?{re.escape(self.domain)}\.?$", host)
+        return found[1] if found else ""

@@ -17,7 +17,10 @@ def problems_of(state: MeshState) -> dict[Name, list[str]]:
     """Return the lines of the warning for each Service that needs one. Pure."""
     found = destinations(state)
     return {
-        name: [*(f"{each.text}. {each.remedy}" for each in own), f"This concerns transparent proxies: {MANUAL}"]
+        name: [
+            *(f"{each.text}. {each.remedy}" for each in own),
+            f"Only callers with a transparent proxy are affected: {MANUAL}",
+        ]
         for name, own in differences(state, found).items()
         if is_called(name, found.get(name, ""), state)
     }
@@ -43,7 +46,7 @@ class ServiceEvents:
         self._events: dict[Name, Json] = {}
 
     def report(self) -> None:
-        """Report what the last call has found too. The slices of one change do not arrive at the same time."""
+        """Write an Event for each result that two calls in a row find. The slices of one change arrive one by one."""
         if not (state := self._latest()):
             return
         earlier = self._problems
@@ -54,3 +57,4 @@ class ServiceEvents:
             if (problems := self._problems.get(name, [])) == earlier.get(name, []):
                 self._events[name] = event_of(name, state.services[name].uid, problems)
         self._writer.write(self._events.values())
+        self._events = {name: each for name, each in self._events.items() if each["type"] == "Warning"}

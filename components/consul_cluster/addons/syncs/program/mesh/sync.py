@@ -32,6 +32,7 @@ class Config:
     kinds: Sequence[str]
     """The kinds of config entries that give a name a virtual IP."""
     stack_mark: Mapping[str, str]
+    domain: str
 
 
 def start(config: Config, pod: Pod) -> None:
@@ -44,7 +45,10 @@ def start(config: Config, pod: Pod) -> None:
     readiness.start(tasks, "Readiness")
     tasks.add("Questions to Envoys").repeat(readiness.ask_envoys, every_seconds=1)
 
-    cluster_ips, started = ClusterIpSync(pod, pods, config.namespaces, config.kinds, config.stack_mark), Event()
+    cluster_ips, started = (
+        ClusterIpSync(pod, pods, config.namespaces, config.kinds, config.stack_mark, config.domain),
+        Event(),
+    )
 
     def on_registration(transparent_services: Json) -> None:
         if transparent_services and not started.is_set():

@@ -65,8 +65,8 @@ class RulesSync(Sync[str]):
         return [self._team.namespace]
 
     def on_intentions(self) -> None:
-        """Request a round if a ConfigMap has a warning: the stack may have handed its intentions over to the team."""
-        if any(event["type"] == "Warning" for event in self._reported):
+        """Request a round if a ConfigMap has a refusal: the stack may have handed its intentions over to the team."""
+        if any(event["reason"] == "Refused" for event in self._reported):
             self.request(self.audit())
 
     def reconcile(self, keys: Sequence[str]) -> Sequence[str]:
@@ -103,7 +103,7 @@ class RulesSync(Sync[str]):
         self._events.write(events)
         changed, self._reported = events != self._reported, events
         if changed:
-            # The intentions may have changed during this round, when no warning was known.
+            # The intentions may have changed during this round, when no refusal was known.
             self.on_intentions()
 
 
