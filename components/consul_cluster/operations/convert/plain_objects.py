@@ -130,7 +130,7 @@ def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Out
     data["spec"].pop("serviceAccount", None)
     data["spec"]["serviceAccountName"] = name
     text = f"the pods get the ServiceAccount with their service's name: give it any roles and pull secrets of {old}"
-    to_do = "" if old == "default" else f", and then write serviceAccountName: {name} in the input"
+    to_do = "" if old == "default" else f". Then copy it into the input, and write serviceAccountName: {name} there"
     yield Note(document.source, "serviceAccountName", text + to_do, needs_action=bool(to_do))
     if not inventory.find("ServiceAccount", name, document.namespace):
         yield Manifest(dump(document.neighbor("ServiceAccount", name)))

@@ -21,7 +21,7 @@ _CHART = re.compile(r"(.*/)?((hashicorp|bitnami)-)?consul(-helm|-chart)?(-v?\d[\
 _UNREAD = {
     **dict.fromkeys(
         ("valuesFrom", "valuesSecrets", "valueFileSecrets", "fileParameters"),
-        "these values are not read: pass them as a file, and remove this key",
+        "these values are not read: pass them as a file with consul in its name, and remove this key",
     ),
     "postRenderers": "patches of the chart's objects are not read: look for settings that do the same, and remove them",
 }
@@ -55,6 +55,10 @@ def unwrapped(document: Document) -> Iterator[Document | Note]:
         return
     text = "left out, because this object installs the chart: delete it after the move (docs/how-to/migration.md)"
     yield Note(document.source, "", text, needs_action=False)
+    places = ("spec.targetNamespace", "spec.destination.namespace", "metadata.namespace")
+    if place := next((each for each in places if text_at(document.data, *each.split("."))), ""):
+        text = "the new cluster runs in the namespace of the setting namespace, not in that of the release"
+        yield Note(document.source, place, text, needs_action=False)
     for path, source in sources.items():
         if path in of_consul and document.group == "argoproj.io":
             yield from _values(document, f"{path}.helm", map_at(source, "helm"), _own_files(source))

@@ -70,6 +70,12 @@ def _selector_notes(service: Document, pods: Sequence[MeshPod], mesh: Mesh, targ
             f"ServiceResolver that has the Service's name and chooses a subset ({_MANUAL}#blue-and-green)"
         )
         yield Note(service.source, "spec.selector", text)
+    elif is_partial and not others:
+        text = (
+            "the rules choose the pods, and the selector does not: check that each subset exists and matches the pods' "
+            f"metadata, and that callers have an intention for the Service's name ({_MANUAL}#blue-and-green)"
+        )
+        yield Note(service.source, "spec.selector", text, needs_action=False)
 
 
 def _policy_notes(service: Document) -> Iterator[Note]:

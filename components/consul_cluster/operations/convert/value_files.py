@@ -198,10 +198,9 @@ def overridden(files: Sequence[ValueFile]) -> Iterator[Note]:
         for keys, value in leaves(file.values) if not is_whole_chart(file.values) else ():
             if value is not None and at(later, *keys) not in (None, value):
                 if keys in (("global", "datacenter"), ("datacenterName",)):
-                    text = "a later file has another datacenter: pass the files of one cluster, or remove this key"
+                    text = "another file has another datacenter: pass the files of one cluster, or remove this key"
                     yield Note(file.document.file, ".".join(keys), text)
                 else:
-                    yield Note(
-                        file.document.file, ".".join(keys), "a later file overrides this key", needs_action=False
-                    )
+                    text = "a later file, or a release's own values, override this key"
+                    yield Note(file.document.file, ".".join(keys), text, needs_action=False)
         later = merged(file.values, later)

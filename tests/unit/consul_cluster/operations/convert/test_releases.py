@@ -81,6 +81,10 @@ def test_what_cannot_be_read_is_a_to_do(documents: list[Any], reason: str) -> No
     assert reason in Converted(*documents).to_do
 
 
+def test_the_namespace_of_a_release_is_named() -> None:
+    assert "spec.targetNamespace" in Converted(flux(targetNamespace="discovery")).printed
+
+
 def test_a_passed_file_clears_its_to_do_and_is_overridden() -> None:
     application = yaml.safe_dump(argo(values=TEXT, valueFiles=["$own/sites/prod.yaml"]))
     files = {"app.yaml": application.encode(), "git/sites/prod.yaml": b"server: {replicas: 3, storage: 2Gi}"}

@@ -125,7 +125,7 @@ def test_a_rule_without_its_reservation_is_not_printed(monkeypatch: pytest.Monke
 def test_a_new_service_account_is_cleared_in_the_input() -> None:
     made = pod()
     made["spec"]["serviceAccountName"] = "shared"
-    assert "write serviceAccountName: web in the input" in Converted(ACLS, made, service()).to_do
+    assert "copy it into the input, and write serviceAccountName: web" in Converted(ACLS, made, service()).to_do
     made["spec"]["serviceAccountName"] = "web"
     assert Converted(ACLS, made, service()).to_do == ""
 
