@@ -31,6 +31,7 @@ STEPS = [
     ([caller("job"), caller("web", "/a")], {}, False),
     ([caller("job"), caller("web", "/a", "/b")], {}, False),
     ([caller("job"), caller("web", "/a")], {}, True),
+    ([caller("job"), caller("web")], {}, False),
     ([caller("*")], {}, True),
     ([caller("*"), caller("web", action="deny")], {}, True),
     ([caller("*"), caller("web", action="deny")], JWT, True),

@@ -76,7 +76,9 @@ def test_blue_and_green(stack, books):
         wait_for_event(books, "Warning", "pods that the Service does not select")
         for question in (["books/shopper", "api"], ["books/service/api"]):
             assert "does not select" in failure(stack, *question)
-        with running(books, rules("colors", live, preview), named("api"), named("api-preview", selector=None)):
+        with running(
+            books, rules("colors", live, preview), named("api"), named("api-preview", selector={"color": "green"})
+        ):
             wait_for_pods(books, "blue")
             wait_for_pods(books, "green", host="api-preview")
             wait_for_event(books, "Normal", "No transparent call differs")

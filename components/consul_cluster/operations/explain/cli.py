@@ -53,7 +53,7 @@ def explain(
     kinds = "pods?/|(?P<service>services?/|svc/)|(?P<rules>configmaps?/|cm/)"
     place = re.fullmatch(f"({LABEL})/(?:{kinds})?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip())
     gateway = re.fullmatch(f"({LABEL})_gateway", pod.strip())
-    called = re.fullmatch(rf"({LABEL})([.:]\S+)?", (upstream or "").strip().lower())
+    called = re.fullmatch(rf"({LABEL})([.:]\S+)?", re.sub("^[a-z]+://|/.*", "", (upstream or "").strip().lower()))
     if not place and not gateway:
         raise typer.BadParameter(
             f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0; a Service, such as "
@@ -90,7 +90,7 @@ def _facts(server: Server, settings: Json, pod: Json, called: re.Match[str] | No
     port = int(number[1]) if number else None
     if not is_transparent(pod) or addresses_of(pod, called[1]) or namespace not in settings.get("meshNamespaces", ()):
         return replace(gather(server, settings, pod, called[1]), called_port=port)
-    host = re.split("[:/]", called[0])[0].removesuffix(".")
+    host = called[0].partition(":")[0].removesuffix(".")
     route = host_route(mesh_state(server, settings), namespace, host, port)
     facts = gather(server, settings, pod, None if route.is_direct else route.service or None)
     option = bad_option(default_entries(server), facts.service, route.service)

@@ -37,9 +37,12 @@ def service_steps(server: Server, settings: Json, namespace: str, name: str) -> 
 
 
 def _mesh_step(server: Server, settings: Json, name: Name) -> Finding | None:
-    """Return what happens to transparent calls; None if no pod may make one, as for the Service's Event."""
+    """Return what happens to transparent calls; None if the Service has pods that get no such calls."""
     state = mesh_state(server, settings)
-    if name not in state.services or not is_called(name, destinations(state).get(name, ""), state):
+    if name not in state.services:
+        return None
+    is_empty = state.services[name].cluster_ips and not state.endpoints_of[name]
+    if not (is_empty or is_called(name, destinations(state).get(name, ""), state)):
         return None
     route = service_route(state, name)
     return Finding("mesh", route.text, route.remedy)

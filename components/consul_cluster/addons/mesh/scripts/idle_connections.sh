@@ -11,6 +11,11 @@ grants() {
             | {$chain, who: (.principals[] | .or_ids.ids[]? // .), what: .permissions[]} end'
 }
 
+# `lost_grants OLD NEW`: count the lines that the second file lacks, except for callers that may make every request.
+lost_grants() {
+    jq --null-input --slurpfile old "$1" --slurpfile new "$2" '$old - $new | map(.what = {any: true}) - $new | length'
+}
+
 # The listeners of a pod and of the terminating gateway that apply intentions. Envoy leaves out the private keys.
 inbound_listeners() {
     curl --silent --fail --max-time 5 --noproxy '*' --unix-socket admin.sock \
@@ -23,8 +28,9 @@ set_pressure() { echo "$1" >pressure.next && mv pressure.next pressure; }
 # `apply_grants LISTENERS`: the file `grants` changes last, so a sidecar that restarts in between repeats this.
 apply_grants() {
     printf %s "$1" | grants >grants.next || return
-    if jq --null-input --slurpfile old grants --slurpfile new grants.next '$old - $new | length' | grep -qvx 0; then
-        echo "The intentions are narrowed: Envoy closes its idle HTTP connections"
+    if [ "$(lost_grants grants grants.next)" != 0 ]; then
+        echo "The intentions are narrowed: Envoy closes its idle HTTP connections. Those with an open request may keep" \
+            "the old intentions: docs/how-to/addons/intentions.md"
         set_pressure 1 && sleep 3 && set_pressure 0
     fi
     mv grants.next grants

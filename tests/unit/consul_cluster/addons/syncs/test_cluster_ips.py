@@ -40,6 +40,9 @@ def test_a_service_without_a_cluster_ip_loses_its_addresses():
         ("", {"entries": [SPLITTER]}, "api"),
         ("", {"entries": [SPLITTER], "pods": [meshed("api", namespace="bank")]}, ""),
         ("outside", {"entries": [SPLITTER]}, ""),
+        ("", {"entries": [SPLITTER | {"Meta": {"config-map": "shop/rules"}}], "selector": {"app": "api"}}, "api"),
+        ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}], "selector": {"app": "api"}}, ""),
+        ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}]}, "api"),
         # Of several services: one that is ready, that callers may call, that has most pods, and with the oldest entry.
         ("one two", {"unready": "one"}, "two"),
         ("one two", {"pods": [*PODS, meshed("web", Mode="transparent")], "entries": [allow("two", "web")]}, "two"),

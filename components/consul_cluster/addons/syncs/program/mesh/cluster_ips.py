@@ -51,8 +51,12 @@ def _destination(name: Name, state: MeshState) -> str:
 
 
 def _has_routes(name: Name, state: MeshState) -> bool:
-    """Return whether an entry routes the calls for a Service's name, and no other namespace has pods of this name."""
-    routed = any(entry.kind in _ROUTING_KINDS for entry in state.entries_of[name.name])
+    """Return whether an entry routes the calls for a Service's name, and no other namespace has pods of this name.
+
+    A team's entry does not capture a Service that selects pods in another namespace.
+    """
+    teams = [entry.team for entry in state.entries_of[name.name] if entry.kind in _ROUTING_KINDS]
+    routed = any(team in ("", name.namespace) or not state.services[name].has_selector for team in teams)
     return routed and all(proxy.key.namespace in (name.namespace, "") for proxy in state.proxies_of[name.name])
 
 

@@ -154,7 +154,7 @@ def _of_selector(
     selected = {Name(each.proxy.key.namespace, each.proxy.pod) for each in endpoints if each.proxy}
     if serving - selected:
         yield Difference(
-            f"Calls also reach pods that the Service does not select, because they too are the service {destination}",
+            f"The mesh ignores the selector: pods that the Service does not select are {destination} too",
             f"Select all pods of {destination}, and choose among them with a service-resolver, as for blue and green. "
             "Or give the others a ServiceAccount of their own",
         )

@@ -48,6 +48,8 @@ class Entry(NamedTuple):
     targets: frozenset[str] = frozenset()
     hashes_source_ip: bool = False
     protocol: str = ""
+    team: str = ""
+    """The namespace of its ConfigMap; empty unless it is a team's."""
 
 
 class Service(NamedTuple):
@@ -63,6 +65,7 @@ class Service(NamedTuple):
     external_name: str = ""
     external_ips: tuple[str, ...] = ()
     is_exposed: bool = False
+    has_selector: bool = False
 
 
 class Slice(NamedTuple):
@@ -129,6 +132,7 @@ def read_entry(found: Json) -> Entry:
         frozenset(each["Service"] for each in places if each.get("Service")),
         any(each.get("SourceIP") for each in policies),
         str(found.get("Protocol") or dict[str, str](found.get("Config") or ()).get("protocol", "")).lower(),
+        dict[str, str](found.get("Meta") or ()).get("config-map", "").partition("/")[0],
     )
 
 
@@ -141,7 +145,8 @@ def read_service(found: Json) -> Service:
     external = (*spec.get("externalIPs", ()), *(each["ip"] for each in balancers if "ip" in each))
     exposed = bool(external) or spec.get("type") in ("NodePort", "LoadBalancer")
     options = dict(_options(metadata, spec))
-    return Service(metadata["uid"], (*addresses,), _tcp_ports(spec), options, name, external, exposed)
+    selects = bool(spec.get("selector"))
+    return Service(metadata["uid"], (*addresses,), _tcp_ports(spec), options, name, external, exposed, selects)
 
 
 def _options(metadata: Json, spec: Json) -> Iterator[tuple[str, str]]:
