@@ -12,12 +12,12 @@ from consul_cluster.addons.syncs.program.mesh.mesh_state import (
 API = Name("shop", "api")
 
 
-def meshed(pod, service="", *ports, namespace="shop", **proxy):
+def meshed(pod, service="", *ports, namespace="shop", age=0, **proxy):
     """Return the instance and the proxy of a pod. By default, it has the name of its service, and the port 8080."""
     ports = ports or (8080,)
     tagged = {f"port-{port}": {"Port": port} for port in ports}
     proxy |= {"DestinationServiceName": service or pod, "DestinationServiceID": pod, "LocalServicePort": ports[0]}
-    own = {"Meta": {"k8s-namespace": namespace, "pod-name": pod}, "Address": address_of(pod), "CreateIndex": 99}
+    own = {"Meta": {"k8s-namespace": namespace, "pod-name": pod}, "Address": address_of(pod), "CreateIndex": 99 - age}
     return [{"ID": pod, "TaggedAddresses": tagged}, own | {"Kind": "connect-proxy", "Proxy": proxy}]
 
 

@@ -43,11 +43,11 @@ def test_a_service_without_a_cluster_ip_loses_its_addresses():
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "shop/rules"}}], "selector": {"app": "api"}}, "api"),
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}], "selector": {"app": "api"}}, ""),
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}]}, "api"),
-        # Of several services: one that is ready, that callers may call, that has most pods, and with the oldest entry.
+        # Of several services: one that is ready, that callers may call, that has most pods, and with the oldest pod.
         ("one two", {"unready": "one"}, "two"),
         ("one two", {"pods": [*PODS, meshed("web", Mode="transparent")], "entries": [allow("two", "web")]}, "two"),
         ("one two more", {"pods": [*PODS, meshed("more", "two")]}, "two"),
-        ("one two", {"entries": [allow("one", "web") | {"CreateIndex": 2}, allow("two", "web")]}, "two"),
+        ("one two", {"pods": [meshed("one"), meshed("two", age=1)]}, "two"),
         ("one two", {}, "one"),
     ],
 )

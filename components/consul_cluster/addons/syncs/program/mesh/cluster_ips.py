@@ -3,7 +3,6 @@
 import hashlib
 from collections import Counter, defaultdict
 from collections.abc import Mapping
-from math import inf
 from typing import NamedTuple
 
 from ..client import Json, encoded
@@ -41,9 +40,8 @@ def _destination(name: Name, state: MeshState) -> str:
     if len(counts) <= 1:
         return next(iter(counts), "")
 
-    def rank(service: str) -> tuple[bool, int, float]:
-        # Unlike the age of the pods, that of the entries outlasts a rollout.
-        oldest = min((entry.create_index for entry in state.entries_of[service]), default=inf)
+    def rank(service: str) -> tuple[bool, int, int]:
+        oldest = min(proxy.create_index for proxy in state.proxies_of[service])
         return state.has_transparent_caller(service), counts[service], -oldest
 
     # An address can lead to only one service. Without one, all calls would fail.
