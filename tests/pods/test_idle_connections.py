@@ -13,7 +13,7 @@ from tests.support.image import run_in_image
 from tools import toolchain
 from tools.toolchain.envoy_archive import PROGRAM
 
-FUNCTIONS = f"{(SCRIPTS / 'idle_connections.sh').read_text()}\nsleep() {{ :; }}\n"
+FUNCTIONS = f"{(SCRIPTS.parent / 'idle_connections.sh').read_text()}\nsleep() {{ :; }}\n"
 JWKS = b64encode(json.dumps({"keys": [{"kty": "oct", "alg": "HS256", "k": "dGVzdA"}]}).encode()).decode()
 JWT = {"JWT": {"Providers": [{"Name": "staff"}]}}
 

@@ -7,7 +7,7 @@
 set -u
 . library.sh
 . ../../catalog/sidecar.sh
-. ./idle_connections.sh
+. ../idle_connections.sh
 
 annotations=$1 definition=$2 envoy_files=$3 bootstrap=$4
 longest_pause=30

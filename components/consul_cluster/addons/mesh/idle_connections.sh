@@ -1,5 +1,6 @@
 # The part of join.sh that makes Envoy close its idle HTTP connections when the intentions are narrowed:
 # mesh/README.md, Narrowed intentions.
+#   PORT, GATEWAY_KIND  the pod's annotation, and the kind of a gateway
 
 # Print a line for each grant of the HTTP listeners on standard input.
 # One more caller only adds a line, unless Consul excludes that caller from a line for `*`.
