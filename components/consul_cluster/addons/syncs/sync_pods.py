@@ -81,7 +81,8 @@ def token_generation(settings: Settings) -> dict[str, str]:
 def create_sync_pods(program: SyncProgram, cluster: AddOnCluster, core: HealthyCore) -> Deployment:
     """Create the Deployment with its program, its permissions and its PodDisruptionBudget."""
     name, settings, opts = cluster.naming.of(program.role), cluster.settings, core.steps.next()
-    grant_in_namespaces(cluster, name, program.namespaces, program.namespace_rules, opts)
+    if program.namespace_rules:
+        grant_in_namespaces(cluster, name, program.namespaces, program.namespace_rules, opts)
     if program.cluster_rules:
         # One watch covers all namespaces, and some of them may not exist yet.
         grant_in_all_namespaces(cluster, name, program.role, program.cluster_rules, opts)

@@ -5,6 +5,7 @@ docs/how-to/addons/transparent-proxy.md lists where a call differs from its Serv
 
 from collections.abc import Iterator, Mapping, Sequence
 
+from consul_cluster.addons.syncs.program.mesh.differences import MANUAL
 from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
@@ -12,8 +13,6 @@ from consul_cluster.operations.convert.inventory import pod_of
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.rule_placement import ROUTING
 from consul_cluster.operations.convert.trees import Tree, at, list_at, map_at, text_at
-
-_MANUAL = "docs/how-to/addons/transparent-proxy.md"
 
 # The keys with which a Service chooses among its pods, and the value that Envoy's choice matches.
 _POLICIES = {
@@ -61,19 +60,19 @@ def _selector_notes(service: Document, pods: Sequence[MeshPod], mesh: Mesh, targ
     if others and not _leads_away(targets, service.name):
         text = (
             "the Service selects several services, and calls through the mesh reach only one: give the pods one name "
-            f"in {CHART}connect-service, or write a ServiceSplitter with the Service's name ({_MANUAL}#a-canary)"
+            f"in {CHART}connect-service, or write a ServiceSplitter with the Service's name ({MANUAL}#a-canary)"
         )
         yield Note(service.source, "spec.selector", text)
     elif is_partial and not (others or has_subset or _leads_away(targets, service.name, first)):
         text = (
             f"the Service selects some pods of {first}, and calls through the mesh reach all of them: write a "
-            f"ServiceResolver that has the Service's name and chooses a subset ({_MANUAL}#blue-and-green)"
+            f"ServiceResolver that has the Service's name and chooses a subset ({MANUAL}#blue-and-green)"
         )
         yield Note(service.source, "spec.selector", text)
     elif is_partial and not others:
         text = (
             "the rules choose the pods, and the selector does not: check that each subset exists and matches the pods' "
-            f"metadata, and that callers have an intention for the Service's name ({_MANUAL}#blue-and-green)"
+            f"metadata, and that callers have an intention for the Service's name ({MANUAL}#blue-and-green)"
         )
         yield Note(service.source, "spec.selector", text, needs_action=False)
 
@@ -82,7 +81,7 @@ def _policy_notes(service: Document) -> Iterator[Note]:
     """Yield the keys that Envoy ignores. The chart's Envoy ignores them too, so they need no action."""
     keys = [f"spec.{key}" for key, usual in _POLICIES.items() if text_at(service.data, "spec", key) not in ("", usual)]
     keys += map_at(service.data, "metadata", "annotations").keys() & {_TOPOLOGY}
-    text = f"a transparent proxy ignores this key, and chooses among all healthy pods ({_MANUAL})"
+    text = f"a transparent proxy ignores this key, and chooses among all healthy pods ({MANUAL})"
     yield from (Note(service.source, key, text, needs_action=False) for key in keys)
 
 

@@ -60,14 +60,15 @@ def _has_routes(name: Name, state: MeshState) -> bool:
 
 def assignments(state: MeshState, found: Mapping[Name, str]) -> dict[str, Assignment]:
     """Return the cluster IPs of each service, also if it has none. `found` is the result of `destinations`."""
-    indexes, addresses = defaultdict[str, list[int]](list), defaultdict[str, list[str]](list)
-    for proxy in state.proxies:
-        indexes[proxy.service].append(proxy.create_index)
-    for entry in (each for each in state.entries if each.name != "*"):
-        indexes[entry.name].append(entry.create_index)
+    addresses = defaultdict[str, list[str]](list)
     for name, destination in found.items():
         addresses[destination].append(state.services[name].cluster_ips[0])
-    return {name: Assignment(min(indexes[name]), (*addresses[name][:MOST_ADDRESSES],)) for name in sorted(indexes)}
+
+    def version(name: str) -> int:
+        return min(each.create_index for each in (*state.proxies_of[name], *state.entries_of[name]))
+
+    names = {proxy.service for proxy in state.proxies} | ({entry.name for entry in state.entries} - {"*"})
+    return {name: Assignment(version(name), (*addresses[name][:MOST_ADDRESSES],)) for name in sorted(names)}
 
 
 def request_body(name: str, assignment: Assignment) -> Json:
