@@ -5,15 +5,13 @@ from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any, NamedTuple, cast
 
+from consul_cluster.basics.kubectl import ANSWER_SECONDS
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import ACL_DIR
 from consul_cluster.kubernetes.connections import Connection
 from consul_cluster.kubernetes.platform import Api
 from consul_cluster.settings import CoreSettings, Problem
-
-WARNING_SECONDS = 0.95
-"""How long to wait for an answer that can only cause a warning. It takes a moment to end kubectl."""
 
 STEP_FILES_DIR = f"{ACL_DIR}/policies"
 """Where the ACL Job has the files of its steps."""
@@ -33,14 +31,15 @@ class AclStep(NamedTuple):
 
 
 class Question(NamedTuple):
-    """A call of `ask(*arguments, kubectl)`. Equal questions are asked once.
+    """A call of `ask(*arguments, kubectl)`. Equal questions are asked once, so the arguments must be hashable.
 
-    Without `seconds`, it has as much time as the questions about the platform.
+    Without an answer within `seconds`, the update says that it has not checked the `subject`.
     """
 
+    subject: str
     ask: Callable[..., Any]
-    arguments: tuple[Any, ...]
-    seconds: float = 0
+    arguments: tuple[Any, ...] = ()
+    seconds: float = ANSWER_SECONDS
 
 
 class Inquiry(NamedTuple):
@@ -89,7 +88,7 @@ class Contribution:
     alerts: Sequence[Mapping[str, Any]] = ()
     """Prometheus' alerting rules."""
     record: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    """What the next update finds in `Update.last_record`."""
+    """What the next update finds in `Update.last.values`."""
     secrets: Sequence[Any] = ()
     """JSON values that come from a secret setting. Their strings are hidden like that setting."""
 

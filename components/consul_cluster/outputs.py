@@ -271,7 +271,7 @@ def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOu
         absent = None if spec.nullable else _EMPTY.get(spec.type, DECLARED)
         # The last value may contain the last value of a secret setting.
         secret = spec.secret or bool(
-            parts.cluster.settings.secrets or parts.cluster.update.last_record.get(SECRET_KEYS)
+            parts.cluster.settings.secrets or parts.cluster.update.last.values.get(SECRET_KEYS)
         )
         candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, remover, absent, secret)
         values[each.name] = running.value(candidate)

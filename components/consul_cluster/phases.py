@@ -18,10 +18,9 @@ from consul_cluster.agents.agent_files import (
 )
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision, watch_seconds
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
-from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
-from consul_cluster.changes.update import Update
-from consul_cluster.changes.used_add_ons import USED_ADD_ONS
+from consul_cluster.changes.record import USED_ADD_ONS
+from consul_cluster.checks.plan import Plan
 from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution, workload_names
 from consul_cluster.engine.failures import Failure
@@ -42,11 +41,9 @@ from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
 from consul_cluster.network.ui_ingress import create_ui_ingress
 from consul_cluster.outputs import Parts
-from consul_cluster.settings import CoreSettings
 from consul_cluster.storage import Storage, create_storage
 from consul_cluster.trust.authority import AgentCertificates, Authority
 from consul_cluster.trust.cert_manager import try_issuers
-from consul_cluster.trust.given_ca import GivenCa
 from consul_cluster.trust.keys import Keys, create_keys
 
 
@@ -55,7 +52,6 @@ class Credentials:
     """The keys and tokens of an update. `revoked` are the accessor IDs of tokens that are no longer declared."""
 
     keys: Keys
-    given_cas: Mapping[int, GivenCa]
     tokens: Mapping[str, Token]
     revoked: pulumi.Output[list[str]]
 
@@ -125,27 +121,24 @@ class HealthyCore:
     opts: pulumi.ResourceOptions
 
 
-def guard(
-    name: str, settings: CoreSettings, update: Update, added: Contribution, given: Mapping[int, GivenCa], steps: Steps
-) -> Credentials:
+def guard(plan: Plan, steps: Steps) -> Credentials:
     """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
-    keys = create_keys(name, settings, given, update, steps.next())
-    tokens = all_tokens(Naming(name, settings.namespace), settings, added.tokens)
+    name, settings, update, added = plan.naming.name, plan.settings, plan.update, plan.added
+    keys = create_keys(name, settings, plan.given_cas, update, steps.next())
+    tokens = all_tokens(plan.naming, settings, added.tokens)
     accessors = declared_accessors(tokens, keys)
     recorded = {**added.record, USED_ADD_ONS: [*added.used]}
     steps.done(create_guard(name, update, recorded, keys.fingerprints, accessors, steps.next()))
-    return Credentials(keys, given, tokens, accessors.apply(update.revoked))
+    return Credentials(keys, tokens, accessors.apply(update.revoked))
 
 
-def lay_foundation(
-    name: str, settings: CoreSettings, update: Update, added: Contribution, credentials: Credentials, steps: Steps
-) -> Foundation:
+def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Foundation:
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
-    opts, keys, given = steps.next(), credentials.keys, credentials.given_cas
-    unchecked = create_namespace(Naming(name, settings.namespace), settings, update, opts)
+    settings, added, given, keys, opts = plan.settings, plan.added, plan.given_cas, credentials.keys, steps.next()
+    unchecked = create_namespace(plan.naming, settings, plan.update, opts)
     secrets = create_certificate_secrets(unchecked, opts)
     cluster = create_priority_class(refuse_unknown(unchecked, secrets), opts)
-    authority = Authority(name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
+    authority = Authority(plan.naming.name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
     certificates = authority.sign_for_agents(cluster.naming, opts)
     storage = create_storage(cluster, opts)
     services = create_services(cluster, added, opts)

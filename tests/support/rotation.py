@@ -9,7 +9,6 @@ import pytest
 import typer
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.mark import healthy_mark
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.rotation import steps
 from consul_cluster.operations.rotation.steps import Target
@@ -57,7 +56,7 @@ class Stack:
         if self.reads_setting:
             before = self.cluster("blue", "consul", None).confirmed
             declared = {self.setting.replace("Keys", "_keys"): tuple(self.generations)}
-            mark = healthy_mark(development(**declared).model_dump(mode="json", by_alias=True), before)
+            mark = before.following(development(**declared).model_dump(mode="json", by_alias=True))
             self.confirmed = json.loads(json.dumps(mark), parse_int=float)
             if len(self.updates) == self.late:
                 raise TerminalError("an Ingress was not ready")

@@ -252,7 +252,7 @@ def _removed_cas(cluster: Cluster) -> dict[str, str]:
     agent/consul/auto_encrypt_endpoint.go). The client trusts them, in addition to those in its file, until it restarts.
     So it restarts in the update after the one that removed the CA.
     """
-    removed = cluster.update.removed_cas
+    removed = cluster.update.confirmed.removed_cas
     return {"REMOVED_CAS": str(removed)} if removed else {}
 
 

@@ -7,9 +7,8 @@ from typing import TYPE_CHECKING, Any
 import pulumi
 from pulumi_kubernetes.core.v1 import PersistentVolume
 
-from consul_cluster.changes import mark
 from consul_cluster.changes.live_refusals import UNCONFIRMED, deleted, misleading_alias, released, unchecked
-from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
+from consul_cluster.changes.record import ACCESSORS, MARK_SUFFIX, REVOKED_ACCESSORS
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.changes.update import Update
@@ -44,13 +43,13 @@ def create_guard(
     storage_classes = _storage_classes(name, update, opts)
 
     async def refuse(args: pulumi.ResourceHookArgs) -> None:
-        if not update.last_record:
+        if not update.last.values:
             raise RefusedError(misleading_alias(name))
         if update.healthy:
             after = await hook_value(args.new_inputs, "input")
             fixed = not all([await value_of(each.allow_volume_expansion) for each in storage_classes])
             compared = {key: after[key] for key in (*fingerprints, "storageSize")}
-            _raise_all(refusals(update.last_record, compared, Running(fixed_volumes=fixed)))
+            _raise_all(refusals(update.last.values, compared, Running(fixed_volumes=fixed)))
 
     hooks = pulumi.ResourceHookBinding(before_update=[resource_hook(f"{name}-guard", refuse, previews=True)])
     return pulumi.Stash(
@@ -72,11 +71,11 @@ def created_once(update: Update, fingerprint: str, opts: pulumi.ResourceOptions)
 
     The record's hook would refuse the new value only when the state has lost the old one.
     """
-    if not update.healthy or fingerprint not in update.last_record:
+    if not update.healthy or fingerprint not in update.last.values:
         return opts
 
     async def refuse(_args: pulumi.ResourceHookArgs) -> None:
-        _raise_all(refusals(update.last_record, {fingerprint: UNKNOWN}))
+        _raise_all(refusals(update.last.values, {fingerprint: UNKNOWN}))
 
     return hooked(opts, pulumi.ResourceHookBinding(before_create=[resource_hook(fingerprint, refuse, previews=True)]))
 
@@ -111,10 +110,10 @@ def mark_healthy(
         if not all([await value_of(each) for each in checks]):
             raise RefusedError(UNCONFIRMED)
 
-    hook = resource_hook(f"{name}{mark.SUFFIX}", refuse)
+    hook = resource_hook(f"{name}{MARK_SUFFIX}", refuse)
     opts = hooked(opts, pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook]))
-    value = mark.healthy_mark(settings.model_dump(mode="json", by_alias=True), update.confirmed)
-    return pulumi.Stash(f"{name}{mark.SUFFIX}", input=value, opts=opts)
+    value = update.confirmed.following(settings.model_dump(mode="json", by_alias=True))
+    return pulumi.Stash(f"{name}{MARK_SUFFIX}", input=value, opts=opts)
 
 
 class ServersGuard:

@@ -7,11 +7,11 @@ import pulumi
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes import mark
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import forgotten_alias
+from consul_cluster.changes.record import MARK_SUFFIX
 from consul_cluster.changes.stack_state import STASH_TYPE, objects_in, outputs_of, qualified_type
-from consul_cluster.engine.existence import NoAnswerError, exists
+from consul_cluster.engine.existence import NewProviderError, NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import State
@@ -69,7 +69,7 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
     for config in objects_in(other, _CONFIG_MAP, naming.name, naming.namespace):
         try:
             return result_of(exists(_CONFIG_MAP, f"{naming.namespace}/{config['metadata']['name']}", opts))
-        except NoAnswerError:
-            return True
+        except NoAnswerError as error:
+            return not isinstance(error, NewProviderError)
     # The state has no ConfigMap. If the other cluster was healthy, a refresh has removed it; if not, it may be new.
-    return bool(outputs_of(other, STASH_TYPE, f"{naming.name}{mark.SUFFIX}"))
+    return bool(outputs_of(other, STASH_TYPE, f"{naming.name}{MARK_SUFFIX}"))

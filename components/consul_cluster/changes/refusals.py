@@ -89,7 +89,7 @@ class Refusal(NamedTuple):
 def refusals(before: Mapping[str, Any], after: Mapping[str, Any], running: Running = Running()) -> Iterator[str]:
     """Yield a message for each change that would lose quorum, data or trust: the change, the reason, the safe way.
 
-    `before` and `after` contain what `record` returns, and the keys' fingerprints.
+    `before` and `after` contain what `recorded_settings` returns, and the keys' fingerprints.
     """
     comparison = Comparison(before, after, running)
     for refusal in REFUSALS:

@@ -1,14 +1,15 @@
 """Delete the pods that keep a rolling update from starting: docs/adr/0036-delete-stuck-pods.md."""
 
 import asyncio
-import json
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from typing import Any
 
 import pulumi
 
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, check_uid
 from consul_cluster.basics.polling import poll
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid, kubectl_of
+from consul_cluster.engine.provider_config import kubectl_of
 
 # For one call of kubectl, and until Kubernetes has noticed the update of the StatefulSet.
 _WAIT_SECONDS = 60
@@ -57,7 +58,7 @@ async def delete_stuck_pods(
     A failure is only a warning, because most versions of Kubernetes go on by themselves.
     """
     try:
-        kubectl = (await kubectl_of(opts)).within(_WAIT_SECONDS)
+        kubectl = replace(await kubectl_of(opts), seconds=_WAIT_SECONDS)
         deleted = await asyncio.to_thread(_delete, kubectl, metadata, generation, watch_seconds)
     except KubectlError as error:
         pulumi.warn(
@@ -75,14 +76,12 @@ def _delete(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int, watc
     namespace, stateful_set = metadata["namespace"], _updated(kubectl, metadata, generation)
     stuck: list[Mapping[str, Any]] = []
     for _ in poll(watch_seconds and watch_seconds + _PROBE_SECONDS):
-        stuck = stuck_pods(stateful_set, kubectl.get(namespace, "pods")["items"])
+        stuck = stuck_pods(stateful_set, kubectl.objects(namespace, "pods"))
         if not watch_seconds or not any(_may_be_watched(pod, stateful_set) for pod in stuck):
             break
-    if stuck:
-        pods = json.dumps({"apiVersion": "v1", "kind": "List", "items": stuck})
-        delete = ("--namespace", namespace, "delete", "--filename=-", "--wait=false", "--ignore-not-found")
-        kubectl.run(*delete, stdin=pods)
-    return [pod["metadata"]["name"] for pod in stuck]
+    if names := [pod["metadata"]["name"] for pod in stuck]:
+        kubectl.run("--namespace", namespace, "delete", "pods", *names, "--wait=false", "--ignore-not-found")
+    return names
 
 
 def _updated(kubectl: Kubectl, metadata: Mapping[str, Any], generation: int) -> Mapping[str, Any]:

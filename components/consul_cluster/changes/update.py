@@ -1,6 +1,5 @@
-"""This update of a cluster: what the stack's state says about it, decided once."""
+"""This update of a cluster: what the stack's state says about it, and which changes it must refuse. Pure."""
 
-import os
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
@@ -9,15 +8,20 @@ import pulumi
 
 from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes import mark
-from consul_cluster.changes.attempts import SERVER_SETTINGS, needs_new_servers, server_settings
-from consul_cluster.changes.record import ACCESSORS, FIXED, REVOKED_ACCESSORS, record
-from consul_cluster.changes.refusals import refusals
-from consul_cluster.changes.stack_state import STASH_TYPE, advertised, objects_in, outputs_of, qualified_type
-from consul_cluster.changes.used_add_ons import UsedAddOns, used_add_ons
-from consul_cluster.engine.stack import State, is_connected
+from consul_cluster.changes.record import (
+    FIXED,
+    SERVER_SETTINGS,
+    Mark,
+    Record,
+    read_record,
+    recorded_settings,
+    server_settings,
+)
+from consul_cluster.changes.refusals import Running, refusals
+from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of, qualified_type
+from consul_cluster.engine.stack import State
 from consul_cluster.settings import PROJECT, CoreSettings, quantity
-from consul_cluster.settings.generations import TOKEN_SETTINGS, generations
+from consul_cluster.settings.generations import TOKEN_SETTINGS
 
 ADOPTS = "CONSUL_CLUSTER_ADOPTS"
 """The environment variable that `consul-cluster adopt` sets: the cluster runs, although the state does not have it."""
@@ -25,52 +29,34 @@ ADOPTS = "CONSUL_CLUSTER_ADOPTS"
 # The type of the patches that fill Secrets with keys and certificates.
 _SECRET_PATCH = "kubernetes:core/v1:SecretPatch"  # noqa: S105 - a type
 
-# Versions that did not count attempts refused changes from the first update on, as if the cluster was healthy.
-_BEFORE_ATTEMPTS = 0
-
 
 @dataclass(frozen=True)
 class Update:
     """An update of a cluster. The state has what earlier updates have declared, and what a health check confirmed."""
 
-    healthy: bool = False
-    """Whether the health check has ever succeeded."""
+    last: Record = field(default_factory=Record, compare=False)
     prepares: bool = False
     """Whether running servers first create the tokens that agents get, or answer add-ons before an upgrade."""
     attempt: int = 1
-    """The number of the attempt to create the cluster (changes.attempts)."""
+    """The number of the attempt to create the cluster. One that was never healthy starts over with other settings."""
     servers_so_far: int = 0
     """How many servers, declared or removed, have a claim after this update."""
-    used_volumes: int = 0
-    """How many had one before: the number of volumes that may have data."""
     storage_class: str = field(default="", compare=False)
     """The StorageClass of the last update, also if Kubernetes has assigned it."""
-    storage_nodes: tuple[str, ...] = field(default=(), compare=False)
-    """The nodes of the last update's volumes."""
     types: frozenset[str] = frozenset()
     """The types of the cluster's resources, such as `kubernetes:core/v1:Service`."""
     protects_data: bool = False
     """Whether Pulumi must not delete or replace the servers, their volumes and their namespace."""
     record: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """What the next update needs to know, except fingerprints and accessor IDs, which are outputs."""
-    last_record: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
-    """The record of the last update, whether it succeeded or not; empty before the first."""
-    confirmed: Mapping[str, Any] = field(default_factory=dict[str, Any])
-    """What the last successful health check confirmed of every agent (changes.mark); empty before the first."""
     generations: Mapping[str, list[int]] = field(default_factory=dict[str, list[int]])
     """The generations of keys that every agent has, by setting, the one in use first; at first, those declared."""
-    accessors: frozenset[str] = frozenset()
-    """The accessor IDs of all ACL tokens that earlier updates declared."""
-    keeps_tokens: bool = False
-    """Whether no other tokens may come into use: servers may be missing that would have to know them."""
     enlarged_class: str = ""
     """The StorageClass whose volumes become larger, if the program can ask Kubernetes whether they may."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str])
     """The addresses that the last update told the agents to advertise, by the agent's name."""
     load_balanced: Mapping[str, str] = field(default_factory=dict[str, str])
     """The addresses of load balancers that servers may advertise, by the server's name."""
-    used_add_ons: UsedAddOns = field(default=UsedAddOns(), compare=False)
-    """The add-ons that earlier updates have turned on."""
     servers_uid: str = ""
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     running_servers: int = 0
@@ -85,6 +71,16 @@ class Update:
     """Whether `consul-cluster adopt` takes over a running cluster."""
 
     @property
+    def healthy(self) -> bool:
+        """Return whether the health check has ever succeeded."""
+        return self.last.mark is not None
+
+    @property
+    def confirmed(self) -> Mark:
+        """Return what the last successful health check confirmed of every agent."""
+        return self.last.mark or Mark(self.generations)
+
+    @property
     def starts_over(self) -> bool:
         """Return whether this update may replace the servers and their volumes: no earlier attempt was ever healthy."""
         return self.attempt > 1 and not self.healthy
@@ -97,12 +93,7 @@ class Update:
     @property
     def new_volumes(self) -> range:
         """Return the ordinals of the servers that still need a volume."""
-        return range(0 if self.creates else self.used_volumes, 0 if self.adopts else self.servers_so_far)
-
-    @property
-    def removed_cas(self) -> int:
-        """Return how many CAs the servers have stopped trusting before this update."""
-        return int(self.confirmed.get("removedCas", 0))
+        return range(0 if self.creates else self.last.servers_so_far, 0 if self.adopts else self.servers_so_far)
 
     @property
     def interruptions(self) -> int:
@@ -116,71 +107,52 @@ class Update:
 
     def revoked(self, accessors: Iterable[str]) -> list[str]:
         """Return the accessor IDs of the tokens that were declared before, and are not among those declared now."""
-        return sorted(self.accessors - {*accessors})
-
-
-def read_update(name: str, settings: CoreSettings, state: State) -> Update:
-    """Return what the cluster's part of the stack's state (changes.own_state) says about this update.
-
-    Raises RunError if the namespace cannot change as the settings say.
-    """
-    return update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=is_connected())
+        return sorted(self.last.accessors - {*accessors})
 
 
 def update_of(
     name: str, settings: CoreSettings, state: State, *, adopts: bool = False, connected: bool = True
 ) -> Update:
-    """Return this update of the cluster `name`. Pure; `connected` is whether the program can read from Kubernetes.
+    """Return this update of the cluster `name`. `connected` is whether the program can read from Kubernetes.
 
     Raises RunError if the namespace cannot change as the settings say.
     """
     namespace, naming = settings.namespace, Naming(name, settings.namespace)
-    before, confirmed = _recorded(name, state)
+    last = read_record(naming, state)
     created = outputs_of(state, "kubernetes:core/v1:Namespace", name).values()
     has_namespace = namespace in {outputs.get("metadata", {}).get("name") for outputs in created}
-    _check_owner(settings, before, has_namespace=has_namespace)
+    _check_owner(settings, last.values, has_namespace=has_namespace)
 
-    # Numbers in the state are floats.
-    healthy, attempt = bool(confirmed), int(before.get("attempt", _BEFORE_ATTEMPTS))
-    # A version that did not count the servers protected the volumes of all nodes.
-    used = int(before.get("serversSoFar", len(before.get("storageNodes", []))))
-    kept = min(used, len(settings.storage_nodes)) if settings.storage_nodes else used
-    servers = max(kept, settings.server_replicas)
-    namespaces: list[str] = before.get("namespaces", [])
+    healthy, attempt, namespaces = last.mark is not None, last.attempt, [*last.namespaces]
+    kept = min(last.servers_so_far, len(settings.storage_nodes)) if settings.storage_nodes else last.servers_so_far
+    servers, declared = max(kept, settings.server_replicas), recorded_settings(settings)
     if not healthy:
         namespaces = _with_namespace(namespaces, namespace)
-        if not before or needs_new_servers(before, settings) or any(refusals(before, record(settings))):
+        if not last.values or last.needs_new_servers(settings) or any(refusals(last.values, declared)):
             attempt, servers = attempt + 1, settings.server_replicas
     starts_over = attempt > 1 and not healthy
-    unfinished = healthy and generations(mark.confirmed(before)) != generations(confirmed)
     stateful_set = next(objects_in(state, "kubernetes:apps/v1:StatefulSet", name, namespace), dict[str, Any]())
     return Update(
-        healthy=healthy,
-        prepares=healthy and _prepares(settings, confirmed),
+        last=last,
+        prepares=last.mark is not None and _prepares(settings, last.mark),
         attempt=attempt,
         servers_so_far=servers,
-        used_volumes=used,
-        storage_class=before.get("storageClass") or (_assigned_class(naming, before, state) if healthy else ""),
-        storage_nodes=tuple(before.get("storageNodes", ())),
+        storage_class=last.values.get("storageClass") or (_assigned_class(naming, last, state) if healthy else ""),
         types=frozenset(qualified_type(urn).rpartition("$")[2] for urn in state),
         protects_data=settings.production and not starts_over,
         record={
-            **record(settings),
+            **declared,
             SERVER_SETTINGS: server_settings(settings),
             "attempt": attempt,
             "serversSoFar": servers,
             "namespaces": namespaces,
-            "interruptions": int(before.get("interruptions", 0)) + unfinished,
+            "interruptions": last.interruptions + last.changes_keys,
             "outsideAgents": [*settings.outside_agents],
             # The policies accept servers without protection only while a cluster starts over.
             **({"startsOver": True} if starts_over else {}),
         },
-        last_record=before,
-        confirmed=confirmed,
-        generations=generations(confirmed) if healthy else settings.generations,
-        accessors=frozenset([*before.get(ACCESSORS, ()), *before.get(REVOKED_ACCESSORS, ())]),
-        keeps_tokens=settings.allow_degraded and bool(confirmed.get("aclEnabled")),
-        enlarged_class=settings.storage_class if connected and healthy and _grows(before, settings) else "",
+        generations=last.mark.generations if last.mark else settings.generations,
+        enlarged_class=settings.storage_class if connected and healthy and _grows(last.values, settings) else "",
         addresses={
             **advertised(state, naming.addresses, namespace),
             **advertised(state, naming.client_addresses, namespace),
@@ -188,7 +160,6 @@ def update_of(
         # An update creates this ConfigMap before servers move to the load balancers, and deletes it after all have
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
-        used_add_ons=used_add_ons(naming, before, state),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
@@ -198,37 +169,47 @@ def update_of(
     )
 
 
-def _recorded(name: str, state: State) -> tuple[Mapping[str, Any], Mapping[str, Any]]:
-    """Return the record of the last update, and what the last successful health check confirmed of every agent.
+def refused_changes(settings: CoreSettings, update: Update, fingerprints: Mapping[str, str]) -> list[str]:
+    """Return a message for each change that a cluster would not survive. Nothing is refused until it was healthy once.
 
-    The record is empty before the first update. The second value is empty if the cluster was never healthy.
+    `fingerprints` are those of the keys that the settings contain, by their names in the record.
     """
-    records = {urn: outputs["input"] for urn, outputs in outputs_of(state, STASH_TYPE, name).items()}
-    if not records:
-        return {}, {}
-    urn, before = records.popitem()
-    marked = state.get(f"{urn}{mark.SUFFIX}")
-    if marked is None and int(before.get("attempt", _BEFORE_ATTEMPTS)) != _BEFORE_ATTEMPTS:
-        return before, {}
-    # Early versions did not confirm whether ACLs are enabled.
-    return before, {"aclEnabled": before.get("aclEnabled"), **mark.confirmed(marked and marked["input"])}
+    if not update.healthy:
+        return []
+    before, after = {**update.last.values}, {**update.record, **fingerprints}
+    if update.storage_class:
+        before["storageClass"] = update.storage_class
+    running = Running(
+        # Not that of the record, so that a failed upgrade can be rolled back.
+        image=update.confirmed.image,
+        load_balanced=update.load_balanced,
+        # Servers may be missing that would have to know other tokens.
+        fixed_tokens=settings.allow_degraded and update.confirmed.acl_enabled,
+    )
+    # The record may be of an update that failed. Then some agents have its keys, and others those that were confirmed.
+    found = [*refusals({**before, **update.generations}, after, running), *refusals(before, after)]
+    if update.running_servers:
+        # The record may also have another number of servers than their StatefulSet.
+        restarts = Running(restarts=update.outdated_servers or update.last.restarts_servers(settings))
+        found += refusals({"serverReplicas": update.running_servers}, after, restarts)
+    return [*dict.fromkeys(found)]
 
 
-def _assigned_class(naming: Naming, before: Mapping[str, Any], state: State) -> str:
+def _assigned_class(naming: Naming, last: Record, state: State) -> str:
     """Return the StorageClass that Kubernetes has given to the first server's claim, if the stack named no volumes."""
     claims = objects_in(state, "kubernetes:core/v1:PersistentVolumeClaim", naming.volume_resource(0), naming.namespace)
-    return "" if before.get("storageNodes") else next((each["spec"].get("storageClassName", "") for each in claims), "")
+    assigned = next((each["spec"].get("storageClassName", "") for each in claims), "")
+    return "" if last.values.get("storageNodes") else assigned
 
 
-def _prepares(settings: CoreSettings, confirmed: Mapping[str, Any]) -> bool:
+def _prepares(settings: CoreSettings, confirmed: Mark) -> bool:
     """Return whether the servers of a healthy cluster prepare this update, which must not change them before."""
-    if settings.allow_degraded or (settings.acl_enabled and not confirmed["aclEnabled"]):
+    if settings.allow_degraded or (settings.acl_enabled and not confirmed.acl_enabled):
         # The update brings servers back, or their ACLs. They can answer no Job before.
         return False
-    before, declared = generations(confirmed), settings.generations
+    before, declared = confirmed.generations, settings.generations
     other_tokens = settings.acl_enabled and any(before[key] != declared[key] for key in TOKEN_SETTINGS)
-    # Early versions did not confirm the image.
-    upgrades = confirmed.get("image", settings.image) != settings.image
+    upgrades = confirmed.image not in ("", settings.image)
     return other_tokens or (upgrades and settings.prepares_upgrades)
 
 

@@ -1,1 +1,1 @@
-"""What is asked, refused and warned about before the first resource is registered."""
+"""What an update observes, and what it decides."""

@@ -12,10 +12,15 @@ from consul_cluster.engine.provider_config import explicit_provider
 from consul_cluster.engine.stack import is_connected
 
 _TOO_OLD = "Pulumi and its Python package must have version 3.269 or later"
+_UNKNOWN_CLUSTER = "this preview does not know the provider's cluster yet"
 
 
 class NoAnswerError(Exception):
     """The provider was not asked, or has no cluster. The message says why."""
+
+
+class NewProviderError(NoAnswerError):
+    """The update would create or replace the provider."""
 
 
 async def exists(type_: str, id_: str, opts: pulumi.ResourceOptions) -> bool:
@@ -32,12 +37,12 @@ async def exists(type_: str, id_: str, opts: pulumi.ResourceOptions) -> bool:
     reference = ""
     if provider := explicit_provider(opts):
         if not (provider_id := await value_of(provider.id)):
-            return False
+            raise NewProviderError(_UNKNOWN_CLUSTER)
         reference = f"{await value_of(provider.urn)}::{provider_id}"
     monitor: Any = pulumi.runtime.settings.get_monitor()
     question = request(type=type_, id=id_, provider=reference, version=version("pulumi-kubernetes"))
     try:
-        return bool((await asyncio.to_thread(monitor.ExistsResource, question)).exists)
+        answer = await asyncio.to_thread(monitor.ExistsResource, question)
     except Exception as error:
         said = str(getattr(error, "details", error.__str__)())
         if "UNIMPLEMENTED" in str(error):
@@ -45,3 +50,6 @@ async def exists(type_: str, id_: str, opts: pulumi.ResourceOptions) -> bool:
         if "unreachable cluster" in said:
             raise NoAnswerError("the Kubernetes cluster is unreachable") from None
         raise pulumi.RunError(f"Kubernetes does not say whether {id_} exists: {said}") from None
+    if answer.unknown:
+        raise NoAnswerError(_UNKNOWN_CLUSTER)
+    return bool(answer.exists)

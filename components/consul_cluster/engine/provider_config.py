@@ -1,5 +1,6 @@
-"""Read the configuration of the Kubernetes provider that a resource gets."""
+"""Read the configuration of the Kubernetes provider that a resource gets, and give kubectl the same."""
 
+import asyncio
 import os
 import re
 from collections.abc import Mapping, Sequence
@@ -7,6 +8,9 @@ from importlib.metadata import version
 from typing import Any
 
 import pulumi
+
+from consul_cluster.basics.kubectl import Kubectl, KubectlError
+from consul_cluster.engine.stack import is_connected
 
 _PACKAGE = "kubernetes"
 _KEYS = ("kubeconfig", "context", "cluster")
@@ -26,6 +30,22 @@ async def provider_config(opts: pulumi.ResourceOptions) -> dict[str, str] | None
     """Return the keys that select the provider's cluster, if they are set. Return None if a preview lacks a value."""
     config = await _values(opts, _KEYS)
     return config if config is not None and all(isinstance(value, str) for value in config.values()) else None
+
+
+async def kubectl_of(opts: pulumi.ResourceOptions) -> Kubectl:
+    """Return kubectl for the cluster of resources with these options. Raises KubectlError if it is not known."""
+    if not is_connected():
+        raise KubectlError("this preview has no cluster")
+    config = await provider_config(opts)
+    if config is None:
+        raise KubectlError("this preview does not know the provider's cluster yet")
+    # Without a context, kubectl would call localhost:8080. In a pod it calls the pod's cluster, as the provider does.
+    if config or "KUBERNETES_SERVICE_HOST" not in os.environ:
+        try:
+            await asyncio.to_thread(Kubectl(config).run, "config", "view", "--minify")
+        except KubectlError as error:
+            raise KubectlError(str(error).replace(" in order to minify", " in the kubeconfig")) from None
+    return Kubectl(config)
 
 
 async def provider_renders(opts: pulumi.ResourceOptions) -> bool:

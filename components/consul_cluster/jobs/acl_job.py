@@ -11,7 +11,7 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.changes.used_add_ons import USED_VARIABLE
+from consul_cluster.changes.record import USED_VARIABLE
 from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     INITIAL_MANAGEMENT,

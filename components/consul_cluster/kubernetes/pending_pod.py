@@ -5,15 +5,15 @@ Kubernetes provider), and those of a claim. It shows others only as progress, un
 """
 
 import asyncio
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any
+from collections.abc import Callable, Sequence
 
 import pulumi
 
 from consul_cluster.basics.identity import selector
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object
 from consul_cluster.engine.hooks import resource_hook, unique_hook_name
 from consul_cluster.engine.output_values import hook_value
+from consul_cluster.engine.provider_config import kubectl_of
 from consul_cluster.kubernetes.pod_state import CRASH, CRASH_REMEDY, crash, obstacle, with_remedy
 
 # The time between two looks. Most Jobs end before the first look.
@@ -22,7 +22,6 @@ _SECONDS = 10
 # An agent's pod may be Pending for so many looks in a row, while its volume is created or attached.
 _AGENT_LOOKS = 3
 
-Object = Mapping[str, Any]
 Look = Callable[[Kubectl, Object], tuple[str, str]]
 """Returns, for a workload's metadata, a phrase that names a pod, and what keeps it from starting, if anything does."""
 
@@ -160,4 +159,4 @@ def _events(kubectl: Kubectl, subject: Object, *conditions: str) -> Sequence[Obj
 
 def _sorted(kubectl: Kubectl, namespace: str, kind: str, selector: str) -> Sequence[Object]:
     """Return objects, the newest last."""
-    return kubectl.get(namespace, kind, selector, "--sort-by=.metadata.creationTimestamp")["items"]
+    return kubectl.objects(namespace, kind, selector, "--sort-by=.metadata.creationTimestamp")

@@ -1,11 +1,11 @@
-"""What a Kubernetes cluster offers: its nodes, classes and APIs. Pure; live_cluster.py asks for them."""
+"""What a Kubernetes cluster offers: its nodes, classes and APIs. Pure; checks/facts.py asks for them."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
 from consul_cluster.basics.identity import HOSTNAME_LABEL
-from consul_cluster.changes.provider_kubectl import KubectlError
+from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.settings import CoreSettings, Toleration
 
 _DEFAULT_CLASS = (

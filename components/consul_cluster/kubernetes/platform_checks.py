@@ -6,8 +6,8 @@ A missing StorageClass, API or storage node is refused. Too few nodes are only a
 from collections.abc import Iterator, Sequence
 
 from consul_cluster.basics.identity import HOSTNAME_LABEL, PROJECT, ZONE_LABEL
+from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.quorum import FAILURE_DOMAINS
-from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, listed
 from consul_cluster.settings import CoreSettings, Problem
@@ -102,15 +102,3 @@ def _node_warnings(settings: CoreSettings, update: Update, nodes: Sequence[Node]
         )
     if not settings.openshift and any(_OPENSHIFT_LABEL in node.labels for node in nodes):
         yield f"{PROJECT}:openshift: the nodes are those of OpenShift, which refuses the pods' user. Set it to true"
-
-
-def unanswered(platform: Platform) -> str:
-    """Return which checks Kubernetes has not answered, and why; an empty string if it has answered all."""
-    answers = {
-        "nodes": platform.nodes,
-        "StorageClasses": platform.storage_classes,
-        "IngressClasses": platform.ingress_classes,
-        "APIs": platform.missing_apis,
-    }
-    errors = {what: answer for what, answer in answers.items() if isinstance(answer, KubectlError)}
-    return f"Not checked: {', '.join(errors)}. The reason: {next(iter(errors.values()))}" if errors else ""

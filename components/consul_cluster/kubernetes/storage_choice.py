@@ -24,7 +24,7 @@ def with_storage(settings: S, update: Update, platform: Platform, *, depends: bo
     """
     if settings.names_storage:
         return settings
-    storage_class, nodes = update.storage_class, update.storage_nodes
+    storage_class, nodes = update.storage_class, update.last.values.get("storageNodes", ())
     if not update.healthy and not _can_be_kept(update, platform):
         storage_class, nodes = _choose(settings, platform, depends=depends)
     # Further servers share the nodes of the first ones.
@@ -34,9 +34,9 @@ def with_storage(settings: S, update: Update, platform: Platform, *, depends: bo
 
 def _can_be_kept(update: Update, platform: Platform) -> bool:
     """Return whether an earlier attempt has chosen nodes or a class that Kubernetes has, as far as is known."""
-    if update.storage_nodes:
+    if chosen := update.last.values.get("storageNodes"):
         nodes = platform.nodes
-        return not isinstance(nodes, Sequence) or {*update.storage_nodes} <= {node.hostname for node in nodes}
+        return not isinstance(nodes, Sequence) or {*chosen} <= {node.hostname for node in nodes}
     classes = platform.storage_classes
     return update.storage_class in classes.names if isinstance(classes, Classes) else bool(update.storage_class)
 

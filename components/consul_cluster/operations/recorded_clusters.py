@@ -12,10 +12,10 @@ from typing import Any
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes import mark
+from consul_cluster.changes.record import MARK_SUFFIX, Mark
 from consul_cluster.changes.stack_state import STASH_TYPE
 from consul_cluster.operations.terminal import OperationError, run
-from consul_cluster.settings.generations import generation_name, generations
+from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.given_ca import given_cas
 
 # The CAs that the program makes are the only resources of this type in a ConsulCluster.
@@ -50,9 +50,9 @@ class RecordedCluster:
         return self.stashes.get(self.naming.name, {})
 
     @property
-    def confirmed(self) -> Mapping[str, Any]:
-        """Return what the last successful update confirmed of every agent (consul_cluster.changes.mark)."""
-        return mark.confirmed(self.stashes.get(f"{self.naming.name}{mark.SUFFIX}"))
+    def confirmed(self) -> Mark:
+        """Return what the last successful update confirmed of every agent."""
+        return Mark.read(self.stashes.get(f"{self.naming.name}{MARK_SUFFIX}"))
 
     @property
     def server_pods(self) -> Sequence[str]:
@@ -74,17 +74,17 @@ class RecordedCluster:
 
     def generations(self, setting: str) -> list[int]:
         """Return the generations of a key, by its setting, that the last successful update confirmed of every agent."""
-        return generations(self.confirmed)[setting]
+        return self.confirmed.generations[setting]
 
     @property
     def declared_generations(self) -> Mapping[str, list[int]]:
         """Return the generations of each key, by its setting, that the last update declared."""
-        return generations(mark.confirmed(self.settings))
+        return Mark.read(self.settings).generations
 
     @property
     def clients_may_trust_removed_cas(self) -> bool:
         """Return whether the running clients may still trust a CA that was removed."""
-        return bool(self.confirmed["clientsRestartedFor"] != self.confirmed["removedCas"])
+        return self.confirmed.clients_restarted_for != self.confirmed.removed_cas
 
     def __str__(self) -> str:
         """Return the cluster's name and namespace, for messages."""

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field, replace
 from typing import IO, Any, Self
 
 from consul_cluster.basics.identity import AGENT, CLIENT, selector
+from consul_cluster.basics.kubectl import Input, Kubectl
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import (
     ACL_DIR,
@@ -19,7 +20,7 @@ from consul_cluster.consul.agent_config import (
 )
 from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.terminal import TIMEOUT_SECONDS, Input, OperationError, run
+from consul_cluster.operations.terminal import TIMEOUT_SECONDS, OperationError, kubectl_errors
 
 # What the library needs, also in the pods of earlier versions. `api` is `curl` with the token, for answers of any size.
 # `about_agent [PATH]` prints what the agent says about itself; a server does so also without a leader.
@@ -81,7 +82,7 @@ class Server:
 
     def run(self, script: str, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
         """Run a shell script in the pod, with `arguments` as $1, …; return its output or write it to `stdout`."""
-        return run([*self._kubectl, *self._exec(script), *arguments], stdin, stdout, self.timeout_seconds)
+        return self.kubectl(*self._exec(script), *arguments, stdin=stdin, stdout=stdout)
 
     def url(self, path: str) -> str:
         """Return a URL of Consul's API, for programs in the pod."""
@@ -122,9 +123,9 @@ class Server:
         return [pod["metadata"]["name"] for pod in self.objects("pods", selector(self.naming.labels(CLIENT)))]
 
     def kubectl(self, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
-        """Run kubectl in the cluster's namespace and return what it prints."""
-        # If kubectl finds only some objects, it prints them, and then fails. They may be Secrets.
-        return run([*self._kubectl, *arguments], stdin, stdout, self.timeout_seconds, shows_output=False)
+        """Run kubectl in the cluster's namespace, unless an argument names another, and return what it prints."""
+        with kubectl_errors(*arguments):
+            return self.kubernetes.run("--namespace", self.naming.namespace, *arguments, stdin=stdin, stdout=stdout)
 
     def objects(self, *arguments: str, stdin: Input = None) -> list[dict[str, Any]]:
         """Return the objects that `kubectl get` finds in the cluster's namespace with these arguments."""
@@ -140,9 +141,9 @@ class Server:
         return ["exec", "--stdin", pod, f"--container={AGENT}", "--", "sh", "-ec", _SCRIPT_START + script, "sh"]
 
     @property
-    def _kubectl(self) -> list[str]:
-        context = [f"--context={self.context}"] if self.context else []
-        return ["kubectl", *context, "--namespace", self.naming.namespace]
+    def kubernetes(self) -> Kubectl:
+        """Return the client for the server's Kubernetes cluster."""
+        return Kubectl({"context": self.context} if self.context else {}, seconds=self.timeout_seconds)
 
 
 def server_of(stack: str, cluster: RecordedCluster, context: str | None = None) -> Server:

@@ -5,9 +5,10 @@ import subprocess
 import sys
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
-from typing import IO
 
 import typer
+
+from consul_cluster.basics.kubectl import NOT_INSTALLED, KubectlError
 
 # A snapshot of some GB on a slow disk takes minutes; everything else takes seconds.
 TIMEOUT_SECONDS = 1800
@@ -15,8 +16,7 @@ TIMEOUT_SECONDS = 1800
 # The last line of kubectl if it does not reach Kubernetes. The lines before it repeat the reason for each attempt.
 _UNREACHABLE = re.compile(r"(The connection to the server|Unable to connect to the server).*\Z")
 
-Input = IO[bytes] | bytes | None
-"""The input of a command, or a file with it."""
+_INSTALL = "install it, or set the PATH of this shell as docs/how-to/operations/README.md says"
 
 
 class OperationError(Exception):
@@ -37,42 +37,31 @@ def errors_presented() -> Generator[None]:
         raise typer.Exit(1) from None
 
 
-def run(
-    command: Sequence[str],
-    stdin: Input = None,
-    stdout: IO[bytes] | None = None,
-    timeout_seconds: int = TIMEOUT_SECONDS,
-    *,
-    shows_output: bool = True,
-) -> str:
-    """Run a command and return its output. If `stdout` is given, write the output there and return an empty string.
-
-    Raises OperationError with the command's messages if it fails, is not installed, or does not end in time. They
-    include its output if `shows_output` is true.
-    """
-    text, file = (stdin, None) if isinstance(stdin, bytes) else (None, stdin or subprocess.DEVNULL)
+def run(command: Sequence[str], stdin: bytes = b"", timeout_seconds: int = TIMEOUT_SECONDS) -> str:
+    """Run Pulumi and return its output. Raises OperationError if it fails, is missing, or does not end in time."""
     try:
-        result = subprocess.run(
-            command,
-            input=text,
-            stdin=file,
-            stdout=stdout or subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            check=False,
-            timeout=timeout_seconds,
-        )
+        result = subprocess.run(command, input=stdin, capture_output=True, check=False, timeout=timeout_seconds)
     except subprocess.TimeoutExpired:
         raise OperationError(f"{_shown(command)} did not end within {timeout_seconds} s") from None
     except FileNotFoundError:
-        raise OperationError(
-            f"{command[0]} is not on the PATH: install it, or set the PATH of this shell as "
-            "docs/how-to/operations/README.md says"
-        ) from None
-    printed = (result.stdout or b"").decode()
-    if result.returncode != 0:
-        messages = (printed if shows_output else "") + result.stderr.decode()
-        raise OperationError(_unreachable(messages) or f"{_shown(command)} failed: {messages}".rstrip())
-    return printed
+        raise OperationError(f"{command[0]} is not on the PATH: {_INSTALL}") from None
+    output, errors = (each.decode(errors="replace") for each in (result.stdout, result.stderr))
+    if result.returncode:
+        raise OperationError(f"{_shown(command)} failed: {output}{errors}".rstrip())
+    return output
+
+
+@contextmanager
+def kubectl_errors(*arguments: str) -> Generator[None]:
+    """Turn the failure of kubectl with these arguments into an OperationError, with the output of a pod's script."""
+    try:
+        yield
+    except KubectlError as error:
+        if str(error) == NOT_INSTALLED:
+            raise OperationError(f"{error}: {_INSTALL}") from None
+        messages = (error.output if "exec" in arguments else "") + error.errors or str(error)
+        failure = _unreachable(messages) or f"{_shown(['kubectl', *arguments])} failed: {messages}"
+        raise OperationError(failure.rstrip()) from None
 
 
 def require_terminal() -> None:

@@ -218,7 +218,7 @@ def test_a_server_that_stays_pending_is_explained_within_a_minute(cluster, other
         wait_for("the reason", lambda: re.search(warning, other.update_log.read_text()), 60)
 
 
-def test_a_cluster_that_does_not_answer_costs_a_preview_one_second(other, tmp_path):
+def test_a_cluster_that_does_not_answer_costs_a_preview_ten_seconds(other, tmp_path):
     other.configure(other.settings | {"clientNamespaces": ["a", "b"], "registerPods": True, "clientReplicas": 1})
     other.configure(other.settings | {"externalServices": {"db": ["10.1.0.5:5432"]}})
     other.up()
@@ -227,9 +227,9 @@ def test_a_cluster_that_does_not_answer_costs_a_preview_one_second(other, tmp_pa
     (tmp_path / "kubectl").write_text(hanging)
     (tmp_path / "kubectl").chmod(0o755)
     other.environment["PATH"] = f"{tmp_path}:{other.environment['PATH']}"
-    other.preview("--expect-no-changes")
+    assert re.search("Not checked: nodes, .*did not answer within 10 s", other.preview("--expect-no-changes"))
     times = [*map(float, log.read_text().split())]
-    assert 0.5 < max(times) - min(times) <= 1
+    assert 9 < max(times) - min(times) <= 10
     other.pulumi("destroy", "--yes", "--skip-preview")
 
 

@@ -1,21 +1,18 @@
 """What depends on the version of Consul: warnings, closed routes, limits, and the Envoys that it accepts."""
 
-import asyncio
 from typing import Any
 
-import pulumi
 import pytest
 
 from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.checks.live_cluster import read_live_cluster
 from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.settings import SettingsError
 from tests.support.add_ons import added, config_problems, configs_of
 from tests.support.graph import development
+from tests.support.plans import healthy_state, observed_plan
 
 NAMING = Naming("consul", "consul")
 MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
@@ -130,12 +127,16 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
     monkeypatch.setenv("PATH", "")
     settings = development(**MESH, image=consul("2.1.0"), envoy_image=envoy("v1.35.9"))
 
-    async def upgrade_from(tag: str) -> tuple[list[Any], list[str]]:
-        update = Update(confirmed={"image": consul(tag)})
-        live = read_live_cluster(settings, update, added(settings, update), pulumi.ResourceOptions())
-        return [*live.problems], [*live.warnings]
+    def upgrade_from(tag: str, envoy_image: str = settings.envoy_image) -> list[str]:
+        state = healthy_state(development(**MESH, image=consul(tag)))
+        warnings = observed_plan(settings.model_copy(update={"envoy_image": envoy_image}), state).warnings
+        return [each for each in warnings if "Cannot check" in each]
 
-    assert asyncio.run(upgrade_from("2.1.0")) == ([], [])
-    (problem,), warnings = asyncio.run(upgrade_from("1.22.7"))
-    assert "needs Envoy 1.37 or later, and an older one is in envoyImage. Set image back" in problem.reason
-    assert warnings == ["Cannot check that all pods in the mesh have Envoy 1.37 or later: kubectl is not on the PATH"]
+    assert upgrade_from("2.1.0") == []
+    with pytest.raises(
+        SettingsError, match=r"needs Envoy 1\.37 or later, and an older one is in envoyImage\. Set image"
+    ):
+        upgrade_from("1.22.7")
+    assert upgrade_from("1.22.7", envoy("v1.37.0")) == [
+        "Cannot check that all pods in the mesh have Envoy 1.37 or later: kubectl is not on the PATH"
+    ]

@@ -7,7 +7,7 @@ import pulumi
 import pytest
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
-from consul_cluster.changes.record import record
+from consul_cluster.changes.record import recorded_settings
 from consul_cluster.settings import SettingsError
 from consul_cluster.trust.keys import gossip_key
 from tests.support.add_ons import tokens_of
@@ -40,7 +40,7 @@ def test_the_ingress_uses_a_given_certificate_or_the_clusters_own() -> None:
 @pytest.mark.parametrize(("key", "kept"), [("domain", "example.com"), ("storage_path", "/var/lib/kubelet")])
 def test_only_a_running_cluster_keeps_a_value_that_a_new_one_cannot_have(key: str, kept: str) -> None:
     settings = development(**{key: kept})
-    state = stash("consul", declare(development()).inputs["Stash consul"]["input"] | record(settings))
+    state = stash("consul", declare(development()).inputs["Stash consul"]["input"] | recorded_settings(settings))
     for before in ({}, state):
         with pytest.raises(pulumi.RunError, match=f'"{kept}" cannot be used'):
             declare(settings, before)

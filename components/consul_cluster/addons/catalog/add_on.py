@@ -21,8 +21,8 @@ from consul_cluster.addons.syncs.program.services.name_owners import MERGED_LOOK
 from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.provider_kubectl import KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.acl_tokens import READ, WRITE_SERVICES, Token
 from consul_cluster.consul.agent_config import HTTPS_PORT
@@ -45,7 +45,7 @@ class Catalog(AddOn):
         }
         external = external_names(name_owners(settings.service_logins, settings.external_services))
         token = _sync_token(naming, settings)
-        used = settings.syncs or update.used_add_ons.has(_NAME, token.policy_file)
+        used = settings.syncs or update.last.used_add_ons.has(_NAME, token.policy_file)
         always = Contribution(
             apis=[api for api, needed in needs.items() if needed],
             inquiries=[annotation_inquiry(settings, {*external}, partial(_taken_names, external))],

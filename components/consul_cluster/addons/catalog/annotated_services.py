@@ -5,8 +5,8 @@ from typing import Any
 
 from consul_cluster.addons.catalog.annotation_rules import MESH, PORT
 from consul_cluster.all_settings import Settings
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError
-from consul_cluster.contribution import WARNING_SECONDS, Inquiry, Question
+from consul_cluster.basics.kubectl import Kubectl, KubectlError
+from consul_cluster.contribution import Inquiry, Question
 
 _ANNOTATIONS = {PORT, MESH}
 _WORKLOADS = "deployments,statefulsets,daemonsets,cronjobs,jobs,pods"
@@ -21,7 +21,7 @@ def annotation_inquiry(
     """Return the search for the services `wanted`, with the function that turns its result into warnings."""
     # Pods in other namespaces can log in only for a name that a setting lists.
     namespaces = settings.login_namespaces if wanted else ()
-    questions = [Question(_search, (namespace,), WARNING_SECONDS) for namespace in namespaces]
+    questions = [Question("annotated pods", _search, (namespace,)) for namespace in namespaces]
 
     def judge_all(answers: Sequence[set[str] | KubectlError]) -> Iterable[str]:
         return judge(_merged(answers, wanted))
@@ -41,7 +41,7 @@ def annotated_services(objects: Iterable[Mapping[str, Any]]) -> set[str]:
 
 
 def _search(namespace: str, kubectl: Kubectl) -> set[str]:
-    return annotated_services(kubectl.get(namespace, _WORKLOADS)["items"])
+    return annotated_services(kubectl.objects(namespace, _WORKLOADS))
 
 
 def _merged(answers: Sequence[set[str] | KubectlError], wanted: set[str]) -> AnnotatedServices:

@@ -26,11 +26,11 @@ class ConfigEntries(AddOn):
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return the step that writes the entries and deletes earlier ones, and what may be wrong with them."""
         writes = bool(stack_entries(settings)) or settings.team_rules
-        used = writes or update.used_add_ons.has(_NAME, ENTRIES_FILE, "TEAM_SERVICES")
+        used = writes or update.last.used_add_ons.has(_NAME, ENTRIES_FILE, "TEAM_SERVICES")
         return Contribution(
             problems=[*unusable_entries(naming, settings)],
             inquiries=[intention_inquiry(settings)],
-            acl_steps=[entries_step(settings, update.confirmed.get("image", ""))] if used else [],
+            acl_steps=[entries_step(settings, update.confirmed.image)] if used else [],
             used=[_NAME] if used else [],
         )
 

@@ -14,7 +14,7 @@ from consul_cluster.addons.config_entries.names import SERVICE_KINDS
 from consul_cluster.addons.config_entries.stack_entries import Mention, listed_services, mentions
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import PROJECT
-from consul_cluster.changes.provider_kubectl import KubectlError
+from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.contribution import Inquiry
 
 # More would hide the rest of the preview.

@@ -11,8 +11,8 @@ from consul_cluster.addons.gateways.gateway_services import service_specs
 from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
 from consul_cluster.addons.gateways.names import gateway_name
 from consul_cluster.all_settings import Settings
+from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import Contribution, Inquiry, Question
 from consul_cluster.phases import HealthyCore
@@ -24,12 +24,12 @@ class Gateways(AddOn):
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return the gateways' tokens and connections, and what may be wrong with their settings."""
-        secrets = {secret for gateway in settings.gateways for secret in settings.secrets_of(gateway).values()}
-        missing = Inquiry([Question(_missing_secrets, (naming.namespace, secrets))], partial(_warnings, settings))
+        secrets = frozenset(name for gateway in settings.gateways for name in settings.secrets_of(gateway).values())
+        question = Question("the gateways' Secrets", _missing_secrets, (naming.namespace, secrets))
         return Contribution(
-            problems=[*unusable_gateways(settings, update.confirmed.get("image", ""))],
+            problems=[*unusable_gateways(settings, update.confirmed.image)],
             warnings=[*gateway_warnings(naming, settings)],
-            inquiries=[missing] if secrets else [],
+            inquiries=[Inquiry([question], partial(_warnings, settings))] if secrets else [],
             workloads=[gateway_name(naming, gateway) for gateway in settings.gateways],
             connections=[*gateway_connections(naming, settings)] if settings.gateways else [],
             services=[gateway_name(naming, gateway) for gateway in service_specs(settings)],
@@ -41,7 +41,7 @@ class Gateways(AddOn):
         create_gateways(cluster, core.acl, core.steps.next())
 
 
-def _missing_secrets(namespace: str, wanted: set[str], kubectl: Kubectl) -> tuple[str, ...]:
+def _missing_secrets(namespace: str, wanted: frozenset[str], kubectl: Kubectl) -> tuple[str, ...]:
     found = kubectl.run("--namespace", namespace, "get", "secrets", *wanted, "--ignore-not-found", "--output=name")
     return tuple(name for name in sorted(wanted) if f"secret/{name}" not in found.split())
 

@@ -64,7 +64,7 @@ class Mesh(AddOn):
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return what a mesh needs. Without one, `connectNativeApi` still applies, and an earlier mesh is removed."""
         token = _sync_token(naming, settings)
-        used = bool(settings.mesh_namespaces) or update.used_add_ons.has(_NAME, token.policy_file)
+        used = bool(settings.mesh_namespaces) or update.last.used_add_ons.has(_NAME, token.policy_file)
         has_envoys = settings.mesh_namespaces or settings.chart_namespace
         always = Contribution(
             warnings=[*open_routes_warnings(settings), *_left_namespaces(settings, update)],
@@ -129,7 +129,7 @@ def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
 
 def _left_namespaces(settings: Settings, update: Update) -> Iterator[str]:
     """Yield a warning if this update takes namespaces out of the mesh."""
-    if left := [each for each in update.last_record.get(_NAMESPACES, ()) if each not in settings.mesh_namespaces]:
+    if left := [each for each in update.last.values.get(_NAMESPACES, ()) if each not in settings.mesh_namespaces]:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(left)}: the ports of pods in the mesh open there, and the mesh "
             "sends them no calls. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"

@@ -8,8 +8,8 @@ from consul_cluster.addons.mesh.envoy_versions import is_too_old, oldest_envoy
 from consul_cluster.addons.mesh.names import ENVOY
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import dotted
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, check_uid
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, check_uid
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import Inquiry, Question
 from consul_cluster.settings import Problem
@@ -22,16 +22,16 @@ _ANSWER_SECONDS = 60
 
 def envoy_inquiries(naming: Naming, settings: Settings, update: Update) -> list[Inquiry]:
     """Return the search for old Envoys, if this update upgrades to a Consul that drops old versions of Envoy."""
-    running = update.confirmed.get("image", settings.image)
+    running = update.confirmed.image or settings.image
     if not settings.envoy_namespaces or oldest_envoy(settings.image) <= oldest_envoy(running):
         return []
-    return [Inquiry([Question(_old_envoys, (naming, settings, update), _ANSWER_SECONDS)], partial(_judge, settings))]
+    arguments = (naming, update.servers_uid, (*settings.envoy_namespaces,), settings.image)
+    return [Inquiry([Question("running Envoys", _old_envoys, arguments, _ANSWER_SECONDS)], partial(_judge, settings))]
 
 
-def _old_envoys(naming: Naming, settings: Settings, update: Update, kubectl: Kubectl) -> tuple[str, ...]:
-    check_uid(kubectl.get(naming.namespace, "statefulset", naming.name), update.servers_uid)
-    lists = (kubectl.get(namespace, "pods") for namespace in settings.envoy_namespaces)
-    return tuple(pods_with_old_envoy((pod for listed in lists for pod in listed["items"]), settings.image))
+def _old_envoys(naming: Naming, uid: str, namespaces: Sequence[str], image: str, kubectl: Kubectl) -> tuple[str, ...]:
+    check_uid(kubectl.get(naming.namespace, "statefulset", naming.name), uid)
+    return tuple(pods_with_old_envoy((pod for each in namespaces for pod in kubectl.objects(each, "pods")), image))
 
 
 def _judge(settings: Settings, answers: Sequence[Sequence[str] | KubectlError]) -> Iterator[Problem | str]:

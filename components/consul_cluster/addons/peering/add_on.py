@@ -36,7 +36,7 @@ class Peering(AddOn):
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return what peers need, and the step that ends the peerings which are no longer declared."""
-        if not settings.peers and not update.used_add_ons.has(_NAME, "PEERS"):
+        if not settings.peers and not update.last.used_add_ons.has(_NAME, "PEERS"):
             return Contribution()
         return Contribution(
             used=[_NAME],

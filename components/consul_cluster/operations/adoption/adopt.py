@@ -11,7 +11,8 @@ from typing import Any
 import typer
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.changes import mark
+from consul_cluster.basics.kubectl import Kubectl
+from consul_cluster.changes.record import MARK_SUFFIX, Mark
 from consul_cluster.changes.stack_state import OUTPUTS_TYPE, STASH_TYPE
 from consul_cluster.changes.update import ADOPTS
 from consul_cluster.consul.agent_config import RELOAD_MINUTES
@@ -22,7 +23,7 @@ from consul_cluster.operations.adoption.lost_ca import declare_new_ca, trust_new
 from consul_cluster.operations.recorded_clusters import RecordedCluster, clusters, export, resources_of
 from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import OperationError, run, run_in_terminal
+from consul_cluster.operations.terminal import OperationError, kubectl_errors, run, run_in_terminal
 from consul_cluster.settings.generations import CA_KEYS
 
 _PASSWORD = "random:index/randomPassword:RandomPassword"  # noqa: S105 - a type
@@ -52,7 +53,8 @@ def adopt(target: Target) -> str:
     """
     if _is_complete(resources_of(export(target.stack))):
         raise OperationError(f"The state of stack {target.stack} is not lost: it already has a cluster")
-    context = run(["kubectl", "config", "current-context"]).strip()
+    with kubectl_errors("config", "current-context"):
+        context = Kubectl().run("config", "current-context").strip()
     print(f"Stack {target.stack} will manage the Consul cluster in the Kubernetes context {context}.")
     print("If the private key of its CA is lost, the settings file gets a new CA, and all agents will trust both.")
     if not target.yes:
@@ -88,8 +90,8 @@ def adopt(target: Target) -> str:
         if not cluster.settings["storageClass"] and not cluster.settings["storageNodes"]:
             found |= live_values.storage(servers, lambda: server.objects("persistentvolumes"))
         record |= _stashed(record["inputs"]["input"] | found)
-        healthy = mark.healthy_mark(cluster.settings, {}) | live_values.confirmed(clients)
-        identity = {"urn": f"{record['urn']}{mark.SUFFIX}", "id": str(uuid.uuid4())}
+        healthy = Mark(cluster.declared_generations).following(cluster.settings) | live_values.confirmed(clients)
+        identity = {"urn": f"{record['urn']}{MARK_SUFFIX}", "id": str(uuid.uuid4())}
         resources.append(record | identity | _stashed(healthy))
         if values := live_values.folder(servers, naming.namespace):
             folder = _named(resources, _FOLDER, f"{naming.name}-storage")

@@ -130,7 +130,7 @@ def folder(servers: Object, namespace: str) -> dict[str, Any]:
 
 
 def confirmed(clients: Object) -> dict[str, int]:
-    """Return the values of the mark (consul_cluster.changes.mark) that do not follow from the settings.
+    """Return the values of the mark (consul_cluster.changes.record) that do not follow from the settings.
 
     `clients` is the clients' StatefulSet or DaemonSet.
     """

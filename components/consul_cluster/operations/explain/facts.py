@@ -15,7 +15,7 @@ from consul_cluster.addons.mesh.names import ENVOY, OPEN_PORT_NAMES
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK, sole_owners
 from consul_cluster.operations.merged_names import namespaces_of
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import OperationError, run
+from consul_cluster.operations.terminal import OperationError
 
 Json = Mapping[str, Any]
 
@@ -105,8 +105,7 @@ def gather(server: Server, settings: Json, pod: Json, upstream: str | None) -> F
     log = ""
     # This fails if the container has not started.
     with suppress(OperationError):
-        command = ["kubectl", "--namespace", namespace, "logs", name, f"--container={sidecar}", "--tail=1"]
-        log = run(command, timeout_seconds=server.timeout_seconds).strip()
+        log = server.kubectl("--namespace", namespace, "logs", name, f"--container={sidecar}", "--tail=1").strip()
     clusters = envoy_clusters(server, pod) if upstream and ENVOY in init_containers(pod) else None
     try:
         logins = _logins(server, namespace, name) if settings["aclEnabled"] else []
@@ -124,16 +123,16 @@ def gather(server: Server, settings: Json, pod: Json, upstream: str | None) -> F
 
 def read_object(server: Server, namespace: str, kind: str, name: str) -> Json:
     """Return an object of Kubernetes; empty if there is none. Raises OperationError if kubectl fails."""
-    command = ["kubectl", "--namespace", namespace, "get", kind, name, "--ignore-not-found", "--output=json"]
-    return json.loads(run(command, timeout_seconds=server.timeout_seconds) or "{}")
+    found = server.kubectl("--namespace", namespace, "get", kind, name, "--ignore-not-found", "--output=json")
+    return json.loads(found or "{}")
 
 
 def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:
     """Return an answer of the admin interface of a pod's Envoy, at a path with `format=json`; None if there is none."""
     own, sidecar = pod["metadata"], f"--container={container_name(server.naming)}"
-    command = ["kubectl", "--namespace", own["namespace"], "exec", own["name"], sidecar, "--", *_CURL_ENVOY]
+    command = ["--namespace", own["namespace"], "exec", own["name"], sidecar, "--", *_CURL_ENVOY]
     with suppress(OperationError):
-        return json.loads(run([*command, f"envoy/{path}"], timeout_seconds=server.timeout_seconds))
+        return json.loads(server.kubectl(*command, f"envoy/{path}"))
     return None
 
 
@@ -201,9 +200,9 @@ def _ports(instance: Json) -> list[int]:
 
 def _open_ports(server: Server, meta: Json) -> list[int]:
     """Return the open ports of an instance's pod; none if it cannot be read."""
-    get = ["kubectl", f"--namespace={meta.get('k8s-namespace')}", "get", f"pod/{meta.get('pod-name')}", "--output=json"]
+    get = [f"--namespace={meta.get('k8s-namespace')}", "get", f"pod/{meta.get('pod-name')}", "--output=json"]
     with suppress(OperationError):
-        containers = json.loads(run(get, timeout_seconds=server.timeout_seconds))["spec"]["containers"]
+        containers = json.loads(server.kubectl(*get))["spec"]["containers"]
         ports = (port for container in containers for port in container.get("ports", ()))
         return [port["containerPort"] for port in ports if port.get("name") in OPEN_PORT_NAMES]
     return []

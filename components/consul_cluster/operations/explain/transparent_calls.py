@@ -1,6 +1,5 @@
 """Where a pod's transparent proxy sends the calls for a host, by the mesh sync's own functions."""
 
-import json
 import re
 from collections.abc import Iterable, Sequence
 from typing import Any
@@ -28,7 +27,6 @@ from consul_cluster.addons.syncs.program.mesh.pods import OWN_NODES
 from consul_cluster.addons.syncs.program.teams.checks import ignored_options
 from consul_cluster.operations.explain.facts import Json, Route
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import run
 
 _SERVICE_NAME = re.compile(r"([^.]+)(?:\.([^.]+)(?:\.svc(?:\..*)?)?)?")
 
@@ -37,8 +35,7 @@ def mesh_state(server: Server, settings: Json) -> MeshState:
     """Return what the mesh sync reads. Raises OperationError if Kubernetes or Consul does not answer."""
     objects: list[dict[str, Any]] = []
     for namespace in settings["meshNamespaces"]:
-        command = ["kubectl", f"--namespace={namespace}", "get", "services,endpointslices", "--output=json"]
-        objects += json.loads(run(command, timeout_seconds=server.timeout_seconds))["items"]
+        objects += server.objects("services,endpointslices", f"--namespace={namespace}")
     nodes = [each["Node"] for each in server.call(f"catalog/nodes?stale&{OWN_NODES}")]
     paths = {node: f"{node_path(node)}&stale" for node in nodes}
     kinds = [f"config/{kind}?stale" for kind in (PROXY_DEFAULTS, *SERVICE_KINDS, INTENTIONS)]

@@ -5,8 +5,8 @@ from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
+from consul_cluster.changes.record import USED_VARIABLE, Record, UsedAddOns
 from consul_cluster.changes.update import Update
-from consul_cluster.changes.used_add_ons import USED_VARIABLE, UsedAddOns
 from consul_cluster.consul.acl_tokens import DESCRIPTION_PREFIX, STEP_REFUSED
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -85,7 +85,7 @@ def other_steps(server: Server, container: Mapping[str, Any]) -> list[list[str]]
         "server_config": {"peering": {"enabled": agent["DebugConfig"]["PeeringEnabled"]}},
     }
     plain = Settings(environment="development").model_copy(update=facts)
-    steps = AddOns().contribute(server.naming, plain, Update(used_add_ons=UsedAddOns(unknown=True))).acl_steps
+    steps = AddOns().contribute(server.naming, plain, Update(Record(used_add_ons=UsedAddOns(unknown=True)))).acl_steps
     return [
         ["env", *(f"{name}={value}" for name, value in step.environment.items()), *shell(step.program)]
         for step in steps

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.changes.live_refusals import released
-from consul_cluster.changes.record import record
+from consul_cluster.changes.record import recorded_settings
 from consul_cluster.changes.refusals import REFUSALS, Running, refusals
 from consul_cluster.settings.generations import TOKEN_SETTINGS
 from tests.support.graph import development, production
@@ -19,7 +19,7 @@ NODES = tuple(f"node-{number}" for number in range(1, 8))
 
 
 def before() -> dict[str, Any]:
-    return record(development()) | {
+    return recorded_settings(development()) | {
         "caKey": "a",
         "caKey-2": "e",
         "gossipKey": "b",
@@ -78,11 +78,11 @@ def test_an_issuer_is_not_added_to_or_removed_from_a_generation_in_use(old: Any,
 
 def test_the_record_has_all_generations_that_the_mark_has() -> None:
     # Otherwise every update would count as interrupted.
-    assert development().generations.items() <= record(development()).items()
+    assert development().generations.items() <= recorded_settings(development()).items()
 
 
 def test_production_cannot_become_development() -> None:
-    dev = record(development())
+    dev = recorded_settings(development())
     assert not list(refusals(dev, dev | {"environment": "production"}))
     (refusal,) = refusals(dev | {"environment": "production"}, dev)
     assert 'consul-cluster:environment cannot change from "production" to "development"' in refusal
@@ -96,7 +96,7 @@ def test_a_change_of_a_fixed_setting_is_refused_with_the_safe_way(key: str) -> N
 
 
 def test_only_volumes_of_a_storage_class_can_grow() -> None:
-    before, on_nodes = (record(settings(storage_size="10Gi")) for settings in (production, development))
+    before, on_nodes = (recorded_settings(settings(storage_size="10Gi")) for settings in (production, development))
     assert not list(refusals(before, before | {"storageSize": "11Gi"}))
     (refusal,) = refusals(before, before | {"storageSize": "11Gi"}, Running(fixed_volumes=True))
     assert 'consul-cluster:storageSize cannot change from "10Gi" to "11Gi": the StorageClass does not let' in refusal
@@ -110,8 +110,8 @@ def test_only_volumes_of_a_storage_class_can_grow() -> None:
 )
 def test_a_server_does_not_change_from_one_load_balancer_to_another(old: str, new: str, refused: int) -> None:
     running = Running(load_balanced={f"consul-{ordinal}": f"::{digit}" for ordinal, digit in enumerate(old)})
-    wanted = record(development(server_addresses=tuple(f"::{digit}" for digit in new)))
-    found = list(refusals(record(development()), wanted, running))
+    wanted = recorded_settings(development(server_addresses=tuple(f"::{digit}" for digit in new)))
+    found = list(refusals(recorded_settings(development()), wanted, running))
     assert len(found) == refused
     assert all("set serverAddresses to [] and outsideAgents to {}, run pulumi up" in refusal for refusal in found)
 
@@ -200,7 +200,7 @@ def test_a_gossip_key_that_is_removed_may_have_another_value_later() -> None:
 
 def test_a_volume_cannot_move_to_another_node() -> None:
     def nodes(*names: str) -> dict[str, Any]:
-        return record(development(storage_nodes=names))
+        return recorded_settings(development(storage_nodes=names))
 
     assert not list(refusals(nodes(*NODES[:3]), nodes(*NODES[:5])))
     (refusal,) = refusals(nodes("a", "b", "c"), nodes("a", "d", "c"))
@@ -217,7 +217,7 @@ def test_a_volume_cannot_move_to_another_node() -> None:
 
 @given(st.sampled_from(["logLevel", "raftMultiplier", "clientReplicas"]))
 def test_other_settings_are_not_recorded(key: str) -> None:
-    assert key not in record(production())
+    assert key not in recorded_settings(production())
 
 
 def test_without_a_record_nothing_is_refused() -> None:
@@ -225,13 +225,15 @@ def test_without_a_record_nothing_is_refused() -> None:
 
 
 def test_the_record_has_every_guarded_setting() -> None:
-    assert {entry.key for entry in Settings.entries() if entry.setting.change.recorded} == record(production()).keys()
+    assert {entry.key for entry in Settings.entries() if entry.setting.change.recorded} == recorded_settings(
+        production()
+    ).keys()
 
 
 def test_a_setting_whose_change_is_refused_is_recorded_and_documented() -> None:
     fixed = {entry.key: entry.setting.change for entry in Settings.entries() if entry.setting.change.refused_because}
     assert fixed.keys() >= {"namespace", "datacenter", "domain", "storageClass", "storagePath"}
-    assert fixed.keys() <= record(production()).keys()
+    assert fixed.keys() <= recorded_settings(production()).keys()
     for key, change in fixed.items():
         (row,) = [refusal for refusal in REFUSALS if f"`{key}`" in refusal.change]
         assert row.reason == change.refused_because
@@ -280,5 +282,5 @@ def test_other_changes_of_the_image_are_allowed(running: str, declared: str) -> 
 
 
 def test_volumes_of_the_default_class_cannot_move_to_nodes() -> None:
-    (said,) = refusals(record(development(storage_nodes=())), record(development()))
+    (said,) = refusals(recorded_settings(development(storage_nodes=())), recorded_settings(development()))
     assert said.startswith("consul-cluster:storageNodes cannot change from [] to")

@@ -1,8 +1,7 @@
 """What the settings and the state refuse together."""
 
 from consul_cluster.basics.identity import REVISION_ANNOTATION
-from consul_cluster.changes.refused_changes import refused_changes
-from consul_cluster.changes.update import update_of
+from consul_cluster.changes.update import refused_changes, update_of
 from tests.support.graph import in_state, production, stash
 
 

@@ -7,8 +7,8 @@ from typing import Any
 import pulumi
 import pytest
 
+from consul_cluster.basics.kubectl import Kubectl
 from consul_cluster.changes import stuck_pods as module
-from consul_cluster.changes.provider_kubectl import Kubectl
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck, stuck_pods
 
 METADATA = {"namespace": "consul", "name": "consul", "uid": "ours"}
@@ -69,9 +69,9 @@ def deleted(monkeypatch, *stateful_sets) -> list[str]:
     """Return the pods that are deleted if kubectl finds these StatefulSets, one after the other."""
     answers, names = iter(stateful_sets), []
 
-    def kubectl(_self, _option, _namespace, verb, kind="", *_arguments, stdin=""):
+    def kubectl(_self, _option, _namespace, verb, kind="", *arguments, stdin=""):
         if verb == "delete":
-            names.extend(each["metadata"]["name"] for each in json.loads(stdin)["items"])
+            names.extend(each for each in arguments if not each.startswith("-"))
         return json.dumps(
             next(answers) if kind == "statefulset" else {"items": [pod("consul-1", started=(True,)), pod()]}
         )
@@ -92,7 +92,7 @@ def test_a_watched_server_may_finish_unless_it_is_the_first(monkeypatch, warning
     watched["status"]["containerStatuses"][0]["state"] = {"running": {}}
     answers, calls = [pod(name, started=(True,)), watched], []
 
-    def kubectl(_self, _option, _namespace, verb, kind="", *_arguments, stdin=""):
+    def kubectl(_self, _option, _namespace, verb, kind="", *arguments, stdin=""):
         calls.append(kind if verb == "get" else verb)
         live = stateful_set() | {"spec": {"replicas": 3}}
         return json.dumps({"items": [answers.pop()]} if kind == "pods" else live)

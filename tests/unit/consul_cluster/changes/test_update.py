@@ -8,10 +8,9 @@ import pytest
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.changes.attempts import SERVER_SETTINGS
 from consul_cluster.changes.own_state import clusters_named
-from consul_cluster.changes.record import record
-from consul_cluster.changes.update import Update, read_update, update_of
+from consul_cluster.changes.record import SERVER_SETTINGS, recorded_settings
+from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.engine.stack import read_state
 from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import SNAPSHOTS, development, in_state, production, server_addresses, stash
@@ -38,7 +37,7 @@ def test_the_first_update_is_the_first_attempt() -> None:
     first = after(production(), {})
     assert first.creates
     assert facts(first) == (False, 1, 3)
-    assert after(production(), stash("another", record(production()))).attempt == 1
+    assert after(production(), stash("another", recorded_settings(production()))).attempt == 1
     # A Stash of the user's own program.
     urn = "urn:pulumi:unit::consul-cluster::pulumi:index:Stash::consul"
     assert after(production(), {urn: {"outputs": {"input": "x"}}}).attempt == 1
@@ -118,7 +117,7 @@ def test_the_mark_has_the_keys_that_every_agent_confirmed(
     settings = production(ca_keys=(3, 4), gossip_keys=(1, 2))
     known = after(settings, state)
     assert known.generations == FIRST_KEYS | {"caKeys": ca, "gossipKeys": gossip}
-    assert known.removed_cas == removed
+    assert known.confirmed.removed_cas == removed
 
 
 def test_a_cluster_that_was_never_healthy_has_the_keys_declared() -> None:
@@ -126,7 +125,7 @@ def test_a_cluster_that_was_never_healthy_has_the_keys_declared() -> None:
     first = after(settings, {})
     declared = {"caKeys": [5], "gossipKeys": [2, 3], "metricsKeys": [4]}
     assert first.generations == FIRST_KEYS | declared
-    assert first.removed_cas == 0
+    assert first.confirmed.removed_cas == 0
 
 
 def test_the_storage_class_of_volumes_that_grow_is_read_if_the_cluster_runs() -> None:
@@ -172,8 +171,9 @@ def test_running_servers_prepare_other_tokens_and_an_upgrade(
 
 def test_tokens_stay_while_servers_may_be_missing() -> None:
     state = recorded(production()) | HEALTHY
-    assert after(production(allow_degraded=True), state).keeps_tokens
-    assert not after(production(), state).keeps_tokens
+    degraded, whole = (production(allow_degraded=each, **OTHER_TOKENS) for each in (True, False))
+    assert "while allowDegraded is true" in refused_changes(degraded, after(degraded, state), {})[0]
+    assert refused_changes(whole, after(whole, state), {}) == []
 
 
 def test_an_update_after_an_interrupted_one_is_counted() -> None:
@@ -251,7 +251,7 @@ def test_a_healthy_cluster_never_starts_over() -> None:
 
 def test_a_cluster_of_an_earlier_version_was_healthy() -> None:
     nodes = production(storage_class="", storage_nodes=("a", "b", "c", "d", "e"))
-    known = after(production(storage_class="other"), stash("consul", record(nodes)))
+    known = after(production(storage_class="other"), stash("consul", recorded_settings(nodes)))
     assert facts(known) == (True, 0, 5)
     # Also if the update to this version fails before the health check.
     state = stash("consul", known.record)
@@ -301,9 +301,9 @@ def test_a_read_of_the_state_that_fails_is_tried_again(failures: int, monkeypatc
     monkeypatch.setattr("consul_cluster.engine.stack._READ_INTERVAL_SECONDS", 0)
     if failures == 100:
         with pytest.raises(RuntimeError, match="EOF"):
-            read_update("consul", production(), read_state())
+            update_of("consul", production(), read_state())
     else:
-        assert read_update("consul", production(), read_state()).healthy
+        assert update_of("consul", production(), read_state()).healthy
 
 
 def test_only_the_stash_of_this_name_is_read() -> None:

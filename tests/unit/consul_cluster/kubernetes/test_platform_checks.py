@@ -1,28 +1,37 @@
 """The choice of the volumes, and the comparison of the settings with a cluster. tests/e2e/platforms has real ones."""
 
+from unittest.mock import Mock
+
+import pulumi
 import pytest
 
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_DISK_LABELS, ZONE_LABEL
-from consul_cluster.changes.provider_kubectl import KubectlError
+from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.changes.record import Mark, Record
 from consul_cluster.changes.update import Update
-from consul_cluster.checks.before_update import check_live_cluster
-from consul_cluster.checks.live_cluster import LiveCluster
+from consul_cluster.checks.plan import decide
+from consul_cluster.contribution import Question
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, classes_in, listed, needed_apis, nodes_in
-from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, unanswered
+from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import with_storage
 from consul_cluster.settings import SettingsError
 from tests.support.add_ons import added
 from tests.support.graph import development, production
+from tests.support.plans import facts_of
 from tests.support.settings import DEVELOPMENT, as_config
 
 NEW = Update(servers_so_far=3)
-RUNNING = Update(healthy=True, servers_so_far=3, used_volumes=3)
+RUNNING = Update(Record(mark=Mark(), servers_so_far=3), servers_so_far=3)
 FORBIDDEN = KubectlError("kubectl failed: Forbidden")
 DISKS = [Node(name, LOCAL_DISK_LABELS) for name in "abcd"]
 PLAIN = [Node(name, {}) for name in "abc"]
 GP3 = Classes(["gp2", "gp3"], "gp3")
+
+
+def after(*, healthy=False, storage_class="", storage_nodes=()):
+    return Update(Record({"storageNodes": storage_nodes}, Mark() if healthy else None), storage_class=storage_class)
 
 
 def chosen(platform, update=NEW, **changes):
@@ -62,8 +71,8 @@ def test_without_a_default_class_the_others_are_named():
 @pytest.mark.parametrize("healthy", [True, False])
 @pytest.mark.parametrize("platform", [Platform(DISKS, GP3), Platform(FORBIDDEN, FORBIDDEN)])
 def test_the_choice_stays(platform, healthy):
-    assert chosen(platform, Update(healthy=healthy, storage_class="gp2")) == "gp2"
-    on_nodes = Update(healthy=healthy, storage_nodes=("c", "b", "a"))
+    assert chosen(platform, after(healthy=healthy, storage_class="gp2")) == "gp2"
+    on_nodes = after(healthy=healthy, storage_nodes=("c", "b", "a"))
     assert chosen(platform, on_nodes) == chosen(platform, on_nodes, server_replicas=1) == "cba"
     assert chosen(platform, on_nodes, server_replicas=5) == "cbacb"
 
@@ -72,8 +81,8 @@ def test_the_choice_stays(platform, healthy):
     ("recorded", "kept"), [({"storage_class": "gone"}, "gone"), ({"storage_nodes": ("x",)}, "xxx")]
 )
 def test_only_a_cluster_that_never_ran_gives_up_what_does_not_exist(recorded, kept):
-    assert chosen(Platform(PLAIN, GP3), Update(**recorded)) == "gp3"
-    assert chosen(Platform(PLAIN, GP3), Update(healthy=True, **recorded)) == kept
+    assert chosen(Platform(PLAIN, GP3), after(**recorded)) == "gp3"
+    assert chosen(Platform(PLAIN, GP3), after(healthy=True, **recorded)) == kept
 
 
 def test_production_stays_explicit():
@@ -121,11 +130,11 @@ def test_a_running_cluster_whose_node_is_gone_can_be_updated():
 
 
 def test_what_another_resource_may_create_is_only_a_warning():
-    live = LiveCluster(Platform(PLAIN, GP3))
-    (warning,) = check_live_cluster(production(), NEW, live, depends=True)
+    platform, depends = Platform(PLAIN, GP3), pulumi.ResourceOptions(depends_on=[Mock(pulumi.Resource)])
+    warning, *_ = decide(production(), facts_of(production(), platform=platform, opts=depends)).warnings
     assert "no such StorageClass" in warning
     with pytest.raises(SettingsError, match="no such StorageClass"):
-        check_live_cluster(production(), NEW, live, depends=False)
+        decide(production(), facts_of(production(), platform=platform))
 
 
 def test_no_message_shows_a_secret():
@@ -183,7 +192,9 @@ def test_openshift_is_recognized():
 def test_without_an_answer_nothing_is_refused():
     platform = Platform(FORBIDDEN, FORBIDDEN, None, FORBIDDEN)
     assert (problems(production(), platform), [*platform_warnings(production(), NEW, platform)]) == ([], [])
-    assert unanswered(platform) == "Not checked: nodes, StorageClasses, APIs. The reason: kubectl failed: Forbidden"
+    answers = {Question(subject, print): FORBIDDEN for subject in ("nodes", "StorageClasses", "APIs")}
+    (note,) = decide(production(), facts_of(production(), platform=platform, answers=answers)).notes
+    assert note == "Not checked: nodes, StorageClasses, APIs. The reason: kubectl failed: Forbidden"
 
 
 def test_only_settings_need_apis():

@@ -1,12 +1,12 @@
 """Calls of Consul's API by a script in the pod: with the token, which no argument shows."""
 
 import subprocess
-from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.kubectl import Kubectl
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import ACL_DIR
 from consul_cluster.operations.recorded_clusters import RecordedCluster
@@ -27,16 +27,16 @@ def arguments(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     (tmp_path / "management-token").write_text(TOKEN)
     write_program(tmp_path, "curl", f'echo "curl $*" >> {log}; printf \'{{"header": "%s"}}\' "$(cat)"')
 
-    def run(command: Sequence[str], stdin: IO[bytes] | None, stdout: IO[bytes] | None, timeout_seconds: int) -> str:
-        assert (stdin, stdout, timeout_seconds) == (None, None, TIMEOUT_SECONDS)
+    def run(kubectl: Kubectl, *command: str, stdin: IO[bytes] | None, stdout: IO[bytes] | None) -> str:
+        assert (stdin, stdout, kubectl.seconds) == (None, None, TIMEOUT_SECONDS)
         with log.open("a") as stream:
-            print(*command, file=stream)
+            print("kubectl", *command, file=stream)
         shell = list(command[command.index("--") + 1 :])
         shell[2] = shell[2].replace(ACL_DIR, str(tmp_path))
         environment = {"PATH": f"{tmp_path}:/usr/bin:/bin"}
         return subprocess.run(shell, env=environment, capture_output=True, text=True, check=True).stdout
 
-    monkeypatch.setattr("consul_cluster.operations.server.run", run)
+    monkeypatch.setattr(Kubectl, "run", run)
     return log
 
 

@@ -6,11 +6,12 @@ from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations import temporary_pod as module
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.temporary_pod import temporary_pod, waiting_job
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import OperationError
 
 # The template of a Job's pod, as Kubernetes returns it.
 TEMPLATE: dict[str, Any] = {

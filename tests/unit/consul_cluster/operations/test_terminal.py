@@ -6,17 +6,23 @@ from pathlib import Path
 import pytest
 import typer
 
+from consul_cluster.basics.naming import Naming
+from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, errors_presented, run
 from tests.support.scripts import write_program
+
+SERVER = Server(Naming("consul", "consul"))
 
 
 def test_the_output_of_a_command_is_returned() -> None:
     assert run(["sh", "-c", "echo one; echo ignored >&2"]) == "one\n"
 
 
-def test_the_output_of_a_command_can_go_to_a_file(tmp_path: Path) -> None:
+def test_the_output_of_a_command_can_go_to_a_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    write_program(tmp_path, "kubectl", "echo one")
+    monkeypatch.setenv("PATH", str(tmp_path))
     with (tmp_path / "out").open("wb") as stream:
-        assert run(["sh", "-c", "echo one"], stdout=stream) == ""
+        assert SERVER.kubectl("exec", stdout=stream) == ""
     assert (tmp_path / "out").read_text() == "one\n"
 
 
@@ -26,8 +32,11 @@ def test_a_failed_command_is_an_error_with_its_messages_but_without_the_script_i
     write_program(tmp_path, "kubectl", "echo out; echo reason >&2; exit 3")
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     with pytest.raises(OperationError) as error:
-        run(["kubectl", "exec", "consul-0", "--", "sh", "-ec", "a script"])
+        SERVER.kubectl("exec", "consul-0", "--", "sh", "-ec", "a script")
     assert str(error.value) == "kubectl exec consul-0 failed: out\nreason"
+    # If kubectl finds only some objects, it prints them, and then fails.
+    with pytest.raises(OperationError, match=r"^kubectl get secrets failed: reason$"):
+        SERVER.kubectl("get", "secrets")
 
 
 @pytest.mark.parametrize(
@@ -44,7 +53,7 @@ def test_without_a_connection_to_kubernetes_the_reason_is_shown_once(
     write_program(tmp_path, "kubectl", f"printf '%s\\n' '{attempt}' '{attempt}' '{reason}' >&2; exit 1")
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
     with pytest.raises(OperationError) as error:
-        run(["kubectl", "get", "pods"])
+        SERVER.kubectl("get", "pods")
     first, second = str(error.value).splitlines()
     assert first == f"kubectl cannot reach Kubernetes: {reason}"
     assert "KUBECONFIG" in second
@@ -53,7 +62,7 @@ def test_without_a_connection_to_kubernetes_the_reason_is_shown_once(
 def test_a_program_that_is_not_installed_is_an_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     with pytest.raises(OperationError, match="kubectl is not on the PATH: install it"):
-        run(["kubectl", "get", "pods"])
+        SERVER.kubectl("get", "pods")
 
 
 def test_a_command_that_hangs_is_an_error() -> None:

@@ -1,6 +1,5 @@
 """The preview's warnings about services in intentions that nothing knows, with a fake `kubectl`."""
 
-import asyncio
 import json
 import time
 from pathlib import Path
@@ -13,10 +12,8 @@ from consul_cluster.addons.catalog.annotated_services import annotated_services
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.addons.config_entries.intention_warnings import unknown_service_warnings
 from consul_cluster.all_settings import Settings
-from consul_cluster.changes.update import Update
-from consul_cluster.checks import live_cluster
-from tests.support.add_ons import added
-from tests.support.graph import development
+from tests.support.graph import development, in_state
+from tests.support.plans import healthy_state, observed_plan
 from tests.support.scripts import write_program
 from tests.support.settings import DEVELOPMENT, as_config
 
@@ -27,20 +24,13 @@ def pod(account: str, annotation: str = "consul-cluster/port") -> dict[str, Any]
     return {"metadata": {"annotations": {annotation: ""}}, "spec": {"serviceAccountName": account}}
 
 
-def allow_seconds(monkeypatch, seconds):
-    monkeypatch.setattr(live_cluster, "WARNING_SECONDS", seconds)
-    monkeypatch.setattr("consul_cluster.addons.catalog.annotated_services.WARNING_SECONDS", seconds)
-
-
 @pytest.fixture(autouse=True)
 def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """Return the log of a `kubectl` that finds the services web and orders, in a preview."""
     items = json.dumps({"items": [pod("web"), pod("orders")]})
-    nodes = """[ "$1" != get ] || { echo '{"items": []}'; exit; }"""
+    nodes = """[ "$2" = shop ] || [ "$2" = blog ] || { echo '{"items": []}'; exit; }"""
     write_program(tmp_path, "kubectl", f"{nodes}; [ $1 = config ] || echo \"$*\" >>{tmp_path}/calls; echo '{items}'")
     monkeypatch.setenv("PATH", str(tmp_path))
-    # On a busy machine, even this script can take a second.
-    allow_seconds(monkeypatch, 30)
     monkeypatch.delenv("PULUMI_OPTION_REFRESH", raising=False)
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     return tmp_path / "calls"
@@ -49,11 +39,9 @@ def calls(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 def warnings(**changes: Any) -> list[str]:
     settings = development(**changes)
 
-    async def read() -> live_cluster.LiveCluster:
-        update = Update(types=frozenset([MUTATING_POLICIES.resource_type]))
-        return live_cluster.read_live_cluster(settings, update, added(settings), pulumi.ResourceOptions())
-
-    return [*asyncio.run(read()).warnings]
+    policy = in_state(MUTATING_POLICIES.resource_type, "consul", {})
+    plan = observed_plan(settings, healthy_state(settings, **policy))
+    return [each for each in plan.warnings if "intentions" in each]
 
 
 def test_pods_and_the_templates_of_workloads_count() -> None:
@@ -103,19 +91,18 @@ def test_a_namespace_that_does_not_answer_matters_only_if_a_service_is_missing(c
     ("program", "reason"),
     [
         ("echo no context >&2; exit 1", "kubectl failed: no context"),
-        ("[ $1 = config ] || exec /bin/sleep 30", "not answer within 1 s"),
+        ("[ $1 = config ] || exec /bin/sleep 30", "not answer within 10 s"),
     ],
 )
 def test_without_a_cluster_there_is_one_warning(
     calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
 ) -> None:
     write_program(calls.parent, "kubectl", program)
-    allow_seconds(monkeypatch, 1)
     started = time.monotonic()
     (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
     assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning
     assert warning.endswith(reason)
-    assert time.monotonic() - started < 10
+    assert time.monotonic() - started < 20
 
 
 def test_make_preview_calls_no_cluster(calls: Path, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -6,10 +6,10 @@ from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.changes import Changes, changed_keys, compare, missing_services, other_changes
-from consul_cluster.operations.terminal import Input
 
 
 def test_each_kind_of_change_has_its_number_and_the_first_names(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,13 +10,14 @@ from unittest.mock import Mock
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.own_tokens import own_tokens
 from consul_cluster.operations.snapshots.restore import restore
-from consul_cluster.operations.terminal import Input, OperationError, run
+from consul_cluster.operations.terminal import OperationError, run
 
 OWN_TOKEN, FOREIGN_TOKEN = "own-secret", "foreign-secret"
 

@@ -7,10 +7,11 @@ from typing import IO, Self
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.save import save
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import OperationError
 
 DATA = b"all data"
 

@@ -7,10 +7,11 @@ from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.temporary_server import server_template, temporary_server
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import OperationError
 
 STATEFUL_SET: dict[str, Any] = {
     "metadata": {"name": "east", "namespace": "shop", "labels": {"a": "b"}},

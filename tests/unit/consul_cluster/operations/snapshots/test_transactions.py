@@ -8,10 +8,11 @@ from typing import IO, Any
 
 import pytest
 
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.transactions import Limits, Request, limits_of, requests, write_keys
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import OperationError
 
 LIMITS = Limits(value=300, transaction=400)
 

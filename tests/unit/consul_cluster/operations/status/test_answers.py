@@ -9,11 +9,12 @@ from unittest.mock import Mock
 import pytest
 
 from consul_cluster.addons.gateways.names import gateway_name
+from consul_cluster.basics.kubectl import Input
 from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server
 from consul_cluster.operations.status.answers import AgentAnswer, ask
-from consul_cluster.operations.terminal import Input, OperationError
+from consul_cluster.operations.terminal import OperationError
 from tests.support.graph import development
 
 CLUSTER = RecordedCluster(

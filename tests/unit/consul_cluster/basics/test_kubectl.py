@@ -8,8 +8,9 @@ from unittest.mock import AsyncMock
 import pulumi
 import pytest
 
-from consul_cluster.changes import provider_kubectl
-from consul_cluster.changes.provider_kubectl import Kubectl, KubectlError, kubectl_of
+from consul_cluster.basics.kubectl import Kubectl, KubectlError
+from consul_cluster.engine import provider_config
+from consul_cluster.engine.provider_config import kubectl_of
 from tests.support.scripts import write_program
 
 
@@ -50,7 +51,7 @@ def test_credentials_are_only_in_a_private_file_during_the_call(tmp_path, conten
 )
 def test_without_a_known_cluster_nobody_is_asked(tmp_path, monkeypatch, config, reason):
     write_program(tmp_path, "kubectl", '[ "$1" != config ] || { echo no context >&2; exit 1; }')
-    monkeypatch.setattr(provider_kubectl, "provider_config", AsyncMock(return_value=config))
+    monkeypatch.setattr(provider_config, "provider_config", AsyncMock(return_value=config))
     with pytest.raises(KubectlError, match=reason):
         asyncio.run(kubectl_of(pulumi.ResourceOptions()))
 
@@ -60,3 +61,22 @@ def test_calls_share_a_limit(tmp_path):
     with pytest.raises(KubectlError, match="did not answer within 5 s"):
         Kubectl({}, time.monotonic() - 6, 5).run("get")
     assert not (tmp_path / "called").exists()
+
+
+def test_errors_in_another_encoding_are_a_message(tmp_path):
+    write_program(tmp_path, "kubectl", r"printf 'Anmeldung ung\374ltig\n' >&2; exit 1")
+    with pytest.raises(KubectlError, match=r"kubectl failed: Anmeldung ung.ltig"):
+        Kubectl().run("get")
+
+
+def test_a_plug_in_that_keeps_the_errors_open_does_not_delay_the_answer(tmp_path):
+    write_program(tmp_path, "kubectl", "sleep 8 >/dev/null & echo answer")
+    assert Kubectl(seconds=5).run("get") == "answer\n"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "read"), [(("-n", "a", "delete", "pod"), "y\n"), (("exec", "--", "delete"), ""), (("get",), "")]
+)
+def test_only_a_deletion_is_confirmed(tmp_path, arguments, read):
+    write_program(tmp_path, "kubectl", "cat")
+    assert Kubectl().run(*arguments) == read

@@ -1,0 +1,134 @@
+"""Read what an update depends on, before the first resource is registered: the state, the provider, and Kubernetes."""
+
+import os
+import time
+from collections.abc import Callable, Collection, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from datetime import UTC, datetime
+from typing import Any, TypeVar
+
+import pulumi
+
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, answer
+from consul_cluster.basics.naming import Naming
+from consul_cluster.changes.own_state import own_state
+from consul_cluster.changes.update import ADOPTS, Update, update_of
+from consul_cluster.contribution import Contribution, Question
+from consul_cluster.engine.output_values import result_of
+from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
+from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
+from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
+from consul_cluster.settings import CoreSettings
+
+_MOST_PROCESSES = 8
+
+S = TypeVar("S", bound=CoreSettings)
+
+
+@dataclass(frozen=True)
+class Facts:
+    """What `decide` needs. `update` and `added` follow from the state and the settings, and say what to ask."""
+
+    naming: Naming
+    state: State
+    """The cluster's part of the stack's state."""
+    update: Update
+    added: Contribution
+    now: datetime
+    opts: pulumi.ResourceOptions = field(default_factory=pulumi.ResourceOptions)
+    """The options of the component."""
+    connected: bool = True
+    """False under mocks, and in a preview that has no cluster."""
+    renders: bool = False
+    """Whether the provider only writes files."""
+    without_upsert: str = ""
+    """The provider's version, if it takes over no object that exists."""
+    platform: Platform = field(default_factory=Platform)
+    answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
+    """The answer to each question, or a KubectlError."""
+
+
+def observe(
+    name: str, settings: S, opts: pulumi.ResourceOptions, contribute: Callable[[Naming, S, Update], Contribution]
+) -> Facts:
+    """Return the facts about the cluster of a component with these options. `contribute` is that of the add-ons."""
+    require_engine()
+    naming, connected = Naming(name, settings.namespace), is_connected()
+    state, opts = own_state(naming, read_state(), opts)
+    update = update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=connected)
+    added = contribute(naming, settings, update)
+    apis = tuple(api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types)
+    needs_class = update.new_volumes and not settings.storage_nodes
+    platform = (
+        Question("nodes", _nodes),
+        Question("StorageClasses", _storage_classes, (settings.storage_class,)) if needs_class else None,
+        Question("IngressClasses", _ingress_classes) if settings.ingress_enabled else None,
+        Question("APIs", _missing_apis, (apis,)) if apis else None,
+    )
+    of_add_ons = (question for inquiry in added.inquiries for question in inquiry.questions)
+    answers = _ask(dict.fromkeys(filter(None, (*platform, *of_add_ons))), opts)
+    return Facts(
+        naming,
+        state,
+        update,
+        added,
+        datetime.now(UTC),
+        opts,
+        connected,
+        renders=result_of(provider_renders(opts)),
+        without_upsert=result_of(provider_without_upsert(opts)),
+        platform=Platform(*(question and answers[question] for question in platform)),
+        answers=answers,
+    )
+
+
+def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[Question, Any]:
+    """Ask the provider's cluster all questions at the same time."""
+    try:
+        kubectl = result_of(kubectl_of(opts))
+    except KubectlError as error:
+        return dict.fromkeys(questions, error)
+    start = time.monotonic()
+
+    def ask(question: Question) -> Any:
+        return answer(question.ask, *question.arguments, replace(kubectl, start=start, seconds=question.seconds))
+
+    with ThreadPoolExecutor(_MOST_PROCESSES) as pool:
+        return dict(zip(questions, pool.map(ask, questions), strict=True))
+
+
+def _nodes(kubectl: Kubectl) -> Sequence[Node]:
+    return nodes_in(kubectl.objects("", "nodes"))
+
+
+def _storage_classes(wanted: str, kubectl: Kubectl) -> Classes:
+    classes = classes_in(kubectl.objects("", "storageclasses.storage.k8s.io"))
+    if not wanted or wanted in classes.names:
+        return classes
+    # Volumes that somebody has created by hand can have a class that is no object.
+    by_hand = any(each["spec"].get("storageClassName") == wanted for each in kubectl.objects("", "persistentvolumes"))
+    return classes._replace(names=[*classes.names, wanted]) if by_hand else classes
+
+
+def _ingress_classes(kubectl: Kubectl) -> Classes:
+    return classes_in(kubectl.objects("", "ingressclasses.networking.k8s.io"))
+
+
+def _missing_apis(apis: Sequence[Api], kubectl: Kubectl) -> dict[Api, str]:
+    missing = [api for api in apis if not _serves(api, kubectl)]
+    return dict.fromkeys(missing, kubectl.json("version")["serverVersion"]["gitVersion"] if missing else "")
+
+
+def _serves(api: Api, kubectl: Kubectl) -> bool:
+    """Return whether Kubernetes has a kind. It also forbids only the lists of kinds that kubectl has found."""
+    group, _, version = api.group_version.partition("/")
+    try:
+        kubectl.objects("", f"{api.kind}.{version}.{group}", "--field-selector=metadata.name=none")
+    except KubectlError as error:
+        if "(Forbidden)" in error.errors:
+            return True
+        if "doesn't have a resource type" in error.errors or "(NotFound)" in error.errors:
+            return False
+        raise
+    return True

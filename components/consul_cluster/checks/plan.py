@@ -1,0 +1,127 @@
+"""Decide an update from the settings and the facts: its refusals, its warnings, and what it declares. Pure."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import timedelta
+from typing import Any
+
+import pulumi
+
+from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.kubectl import KubectlError, not_checked
+from consul_cluster.basics.naming import Naming, name_problem
+from consul_cluster.changes.record import CA_KEY
+from consul_cluster.changes.stack_state import last_outputs
+from consul_cluster.changes.update import Update, refused_changes, update_of
+from consul_cluster.checks.facts import Facts
+from consul_cluster.consul.merged_config import refused_configs, unequal_limits
+from consul_cluster.consul.outside_agents import unusable_names
+from consul_cluster.contribution import Contribution
+from consul_cluster.engine.provider_config import RENDER
+from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
+from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
+from consul_cluster.network.services import unknown_services
+from consul_cluster.settings import PROJECT, CoreSettings, Problem, SettingsError
+from consul_cluster.settings.generations import generation_name
+from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
+from consul_cluster.trust.fingerprint import fingerprint
+from consul_cluster.trust.given_ca import GivenCa, expiring_cas, given_cas, unusable_cas
+
+
+@dataclass(frozen=True)
+class Plan:
+    """An update that is not refused. `settings` are the declared ones, with the choice of the volumes."""
+
+    naming: Naming
+    settings: CoreSettings
+    update: Update
+    added: Contribution
+    given_cas: Mapping[int, GivenCa]
+    last_outputs: Mapping[str, Any]
+    warnings: Sequence[str]
+    notes: Sequence[str]
+
+
+def decide(declared: CoreSettings, facts: Facts) -> Plan:
+    """Return the plan. Raises RunError if the cluster cannot have its provider, its name, a setting or a change."""
+    naming, platform, depends = facts.naming, facts.platform, bool(facts.opts.depends_on)
+    _check_declaration(declared, facts)
+    settings = with_storage(declared, facts.update, platform, depends=depends)
+    # The volumes are part of the update's record.
+    update = update_of(naming.name, settings, facts.state, adopts=facts.update.adopts, connected=facts.connected)
+    given = given_cas(settings.ca_certificates, settings.ca_keys)
+    fingerprints = {generation_name(CA_KEY, generation): fingerprint(ca.identity) for generation, ca in given.items()}
+    if refused := refused_changes(settings, update, fingerprints):
+        raise pulumi.RunError("\n".join(refused))
+
+    inquiries = facts.added.inquiries
+    judged = [found for each in inquiries for found in each.judge([facts.answers[asked] for asked in each.questions])]
+    # Resources on which the component depends may create what Kubernetes lacks.
+    lacking = [*platform_problems(settings, update, platform)]
+    if problems := [*(each for each in judged if isinstance(each, Problem)), *(() if depends else lacking)]:
+        raise SettingsError(problems)
+
+    warnings = [
+        *(f"Unless a resource in depends_on changes this, {problem}" for problem in lacking),
+        *_warnings(settings, update, given, facts),
+        *facts.added.warnings,
+        *platform_warnings(settings, update, platform),
+        *(each for each in judged if isinstance(each, str)),
+    ]
+    unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
+    notes = (facts.connected and not_checked(unanswered), not declared.names_storage and described_storage(settings))
+    # The servers and tokens of an earlier attempt do not last.
+    outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
+    return Plan(naming, settings, update, facts.added, given, outputs, warnings, [note for note in notes if note])
+
+
+def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
+    naming, added = facts.naming, facts.added
+    if facts.renders:
+        raise pulumi.RunError(
+            f"A ConsulCluster cannot use a Kubernetes provider with {RENDER}: the servers need the addresses that "
+            "Kubernetes gives their Services, and each step of an update waits for a check in the cluster. Remove "
+            f"{RENDER}, or give the component another provider. To deploy from Git, run pulumi up in a pipeline, or "
+            "use Pulumi's Kubernetes operator"
+        )
+    if facts.update.creates:
+        if problem := name_problem(naming.name):
+            raise pulumi.RunError(problem)
+        settings.check_new_cluster()
+    signed_names = [*server_dns_names(naming, settings), *client_dns_names(naming, settings)]
+    if settings.ingress_enabled and not settings.ingress_tls_secret:
+        signed_names.append(settings.ingress_host)
+    if problems := [
+        *refused_configs(naming, settings, added.agent_config),
+        *unknown_services(naming, settings, added.services),
+        *unusable_names(naming, settings),
+        *unusable_cas(settings, signed_names, facts.now),
+        *added.problems,
+    ]:
+        raise SettingsError(problems)
+
+
+def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], facts: Facts) -> Iterator[str]:
+    """Yield what is allowed, but probably not meant."""
+    if not update.creates:
+        yield from (f"{PROJECT}:{each.key}{each.path}: {each.reason}" for each in settings.doubtful())
+    if keys := settings.inherited_keys:
+        yield (
+            f"The project has another name than {PROJECT}, so pulumi config cannot remove or reset {', '.join(keys)}. "
+            f"In the stack's settings file, replace the prefix {PROJECT}: with the project's name"
+        )
+    if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
+        yield warning
+    yield from expiring_cas(given, facts.now + timedelta(hours=settings.certificate_renewal_hours))
+    if settings.allow_degraded:
+        yield "allowDegraded is true: servers may restart although others are missing"
+    if update.starts_over:
+        yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
+    yield from unequal_limits(facts.naming, settings)
+    if facts.without_upsert:
+        yield (
+            f"pulumi-kubernetes {facts.without_upsert} fails to create an object that exists. So pulumi up cannot "
+            "continue an interrupted update, use an existing namespace for an add-on, or create a destroyed production "
+            "stack again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
+            "Provider, set its argument upsert_existing_objects"
+        )

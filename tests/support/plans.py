@@ -1,0 +1,41 @@
+"""The decision of an update, from facts that a test makes up or that a fake `kubectl` gives."""
+
+import asyncio
+from dataclasses import replace
+from datetime import UTC, datetime
+from unittest.mock import patch
+
+import pulumi
+
+from consul_cluster.addons.all_add_ons import AddOns
+from consul_cluster.basics.naming import Naming
+from consul_cluster.changes.update import update_of
+from consul_cluster.checks import facts as facts_module
+from consul_cluster.checks.facts import Facts, observe
+from consul_cluster.checks.plan import decide
+from tests.support.add_ons import added
+from tests.support.graph import stash
+
+
+def healthy_state(settings, **more):
+    """Return the outputs in the state of a cluster with these settings, by URN."""
+    state = stash("consul", update_of("consul", settings, {}).record)
+    state |= stash("consul-healthy", {"image": settings.image}) | more
+    return {urn: resource["outputs"] for urn, resource in state.items()}
+
+
+def facts_of(settings, state=None, **more):
+    """Return facts in which no add-on has a question."""
+    update = update_of("consul", settings, state or {})
+    contribution = replace(added(settings, update), inquiries=())
+    return Facts(Naming("consul", settings.namespace), state or {}, update, contribution, datetime.now(UTC), **more)
+
+
+def observed_plan(settings, state):
+    """Return the plan from the answers of the `kubectl` on the PATH."""
+
+    async def plan():
+        with patch.multiple(facts_module, read_state=lambda: state, require_engine=lambda: None):
+            return decide(settings, observe("consul", settings, pulumi.ResourceOptions(), AddOns().contribute))
+
+    return asyncio.run(plan())
