@@ -1,13 +1,14 @@
 """Find a cluster's resources in the stack's state. Pure."""
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.engine.stack import State
 
 STASH_TYPE = "pulumi:index:Stash"
+CONFIG_MAP_TYPE = "kubernetes:core/v1:ConfigMap"
 
 OUTPUTS_TYPE = f"{COMPONENT_TYPE}Outputs"
 """The type of the child that has a copy of the component's outputs."""
@@ -39,12 +40,21 @@ def objects_in(state: State, kind: str, name: str, namespace: str) -> Iterator[d
 
 def advertised(state: State, config_map: str, namespace: str) -> dict[str, str]:
     """Return the addresses in a ConfigMap with files for agents, by the agent's name."""
-    for outputs in objects_in(state, "kubernetes:core/v1:ConfigMap", config_map, namespace):
-        files: dict[str, str] = outputs.get("data") or {}
-        try:
-            configs = {file.removesuffix(".json"): json.loads(text) for file, text in files.items()}
-            return {agent: config["advertise_addr"] for agent, config in configs.items() if config}
-        except (KeyError, TypeError, ValueError):
-            # Somebody has changed the ConfigMap. This update restores it.
-            return {}
-    return {}
+    return addresses_in(next(objects_in(state, CONFIG_MAP_TYPE, config_map, namespace), dict[str, Any]()))
+
+
+def addresses_in(config_map: Mapping[str, Any]) -> dict[str, str]:
+    """Return the addresses in such a ConfigMap, by the agent's name."""
+    files: dict[str, str] = config_map.get("data") or {}
+    try:
+        configs = {file.removesuffix(".json"): json.loads(text) for file, text in files.items()}
+        return {agent: config["advertise_addr"] for agent, config in configs.items() if config}
+    except (KeyError, TypeError, ValueError):
+        # Somebody has changed the ConfigMap. This update restores it.
+        return {}
+
+
+def children(state: State, kind: str) -> list[dict[str, Any]]:
+    """Return the outputs of all resources of a type whose objects have been created."""
+    found = (outputs for urn, outputs in state.items() if qualified_type(urn).endswith(f"${kind}"))
+    return [outputs for outputs in found if "uid" in outputs.get("metadata", ())]

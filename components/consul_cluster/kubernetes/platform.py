@@ -6,7 +6,7 @@ from typing import Any, NamedTuple
 
 from consul_cluster.basics.identity import HOSTNAME_LABEL
 from consul_cluster.basics.kubectl import KubectlError
-from consul_cluster.settings import CoreSettings, Toleration
+from consul_cluster.settings import CoreSettings
 
 _DEFAULT_CLASS = (
     "storageclass.kubernetes.io/is-default-class",
@@ -24,6 +24,7 @@ class Node(NamedTuple):
     name: str
     labels: Mapping[str, str]
     taints: Sequence[Mapping[str, str]] = ()
+    allocatable: Mapping[str, str] = {}
 
     @property
     def hostname(self) -> str:
@@ -36,11 +37,15 @@ class Node(NamedTuple):
 
     def obstacle(self, settings: CoreSettings) -> str:
         """Return why no agent can run on the node, or an empty string."""
-        for key, value in settings.node_selector.items():
+        return self.refusal(settings.node_selector, [each.model_dump() for each in settings.tolerations])
+
+    def refusal(self, node_selector: Mapping[str, str], tolerations: Sequence[Mapping[str, Any]]) -> str:
+        """Return why a pod with these fields cannot run on the node, or an empty string."""
+        for key, value in node_selector.items():
             if not self.matches({key: value}):
                 return f"{self.name} does not match {key} in nodeSelector"
         for taint in self.taints:
-            if not any(_tolerates(toleration, taint) for toleration in settings.tolerations):
+            if not any(_tolerates(toleration, taint) for toleration in tolerations):
                 return f"{self.name} has the taint {taint['key']}"
         return ""
 
@@ -98,6 +103,7 @@ def nodes_in(items: Iterable[Mapping[str, Any]]) -> list[Node]:
             item["metadata"]["name"],
             item["metadata"].get("labels", {}),
             [taint for taint in item["spec"].get("taints", ()) if taint["effect"] != "PreferNoSchedule"],
+            item.get("status", {}).get("allocatable", {}),
         )
         for item in items
     )
@@ -119,6 +125,6 @@ def listed(names: Iterable[str]) -> str:
     return ", ".join(names[:_MOST_NAMES]) + more or "none"
 
 
-def _tolerates(toleration: Toleration, taint: Mapping[str, str]) -> bool:
-    same_value = toleration.operator == "Exists" or (toleration.value or "") == taint.get("value", "")
-    return same_value and toleration.key in (None, taint["key"]) and toleration.effect in (None, taint["effect"])
+def _tolerates(toleration: Mapping[str, Any], taint: Mapping[str, str]) -> bool:
+    same_value = toleration.get("operator") == "Exists" or (toleration.get("value") or "") == taint.get("value", "")
+    return same_value and all(toleration.get(field) in (None, taint[field]) for field in ("key", "effect"))

@@ -14,13 +14,17 @@ ENDING = "Terminating"
 CRASH = "Crash"
 """The first word of what `crash` returns."""
 
-CRASH_REMEDY = (
-    "If a change has caused the crash, take it back soon: other pods may get it too when they restart. "
-    "If the cause is gone and the pod stays unready, delete the pod"
-)
+HELD = "Held"
+"""The first word of a reason that somebody else has caused."""
+
+# What Consul says if it cannot read its Raft log, its snapshots or its ID.
+_DAMAGED = re.compile("Failed to start Raft|failed to get log|setup node ID", re.IGNORECASE)
 
 # Why the container of a new pod waits if nothing is wrong.
 _STARTING = ("ContainerCreating", "PodInitializing")
+
+# Why a pod has a condition if its node is down.
+_NODE_DOWN = ("NodeNotReady", "DeletionByTaintManager")
 
 
 def pod_state(pod: Mapping[str, Any] | None) -> str:
@@ -63,6 +67,66 @@ def crash(pod: Mapping[str, Any]) -> str:
             how, said = f"{ended['reason']}, exit code {ended['exitCode']}", _last_log_line(ended) or "nothing"
             return f"{CRASH}: the agent has ended with {how}. It said: {said.rstrip('.')}"
     return ""
+
+
+def crash_remedy(how: str, stack: str = "STACK", pod: str = "SERVER") -> str:
+    """Return what to do about what `crash` has returned."""
+    if _DAMAGED.search(how) and "no space left" not in how:
+        return f"Its data may be damaged. If the other servers work, run consul-cluster repair {stack} {pod}"
+    return (
+        "If a change has caused the crash, roll it back soon: other pods may get it too when they restart. "
+        "If the cause is gone and the pod stays unready, delete the pod"
+    )
+
+
+def added_container(pod: Mapping[str, Any], template: Mapping[str, Any]) -> str:
+    """Return how a container that is not in a pod's template keeps it from starting, being ready, or ending."""
+    own = {each["name"] for key in ("containers", "initContainers") for each in template["spec"].get(key, ())}
+    starters, containers = (pod["status"].get(key, ()) for key in ("initContainerStatuses", "containerStatuses"))
+    ended = all("terminated" in each["state"] for each in containers if each["name"] in own)
+    is_job = pod["spec"].get("restartPolicy") == "Never"
+    for container in (*starters, *containers):
+        name, waiting = container["name"], container["state"].get("waiting", {}).get("reason")
+        if name in own or waiting in _STARTING or "deletionTimestamp" in pod["metadata"]:
+            continue
+        # Kubernetes itself ends a sidecar that is an init container.
+        keeps_job = is_job and ended and container in containers and "terminated" not in container["state"]
+        if keeps_job or (not container["ready"] and (not is_job or pod["status"]["phase"] == "Pending")):
+            how = "keeps running after the script" if keeps_job else f"is not ready ({waiting or 'it has started'})"
+            return (
+                f"{HELD}: admission has added the container {name}, which {how}. Turn the injection off for these "
+                "pods, with a label or an annotation in extraMetadata.pods"
+            )
+    return ""
+
+
+def slow_deletion(pod: Mapping[str, Any]) -> str:
+    """Return what keeps a deleted pod, if that is a finalizer or a node that is down; otherwise nothing."""
+    metadata = pod["metadata"]
+    if "deletionTimestamp" not in metadata:
+        return ""
+    if finalizers := metadata.get("finalizers"):
+        return f"{HELD}: the pod is deleted, but has the finalizer {finalizers[0]}. Ask its owner to remove it"
+    if any(each.get("reason") in _NODE_DOWN for each in pod["status"].get("conditions", ())):
+        return (
+            f"{HELD}: the pod is deleted, but its node {pod['spec'].get('nodeName')} does not answer. See "
+            "docs/how-to/operations/recover.md, Replace a lost node"
+        )
+    return ""
+
+
+def paused_rollout(workload: Mapping[str, Any]) -> str:
+    """Return how somebody has kept a StatefulSet from updating all its pods; otherwise nothing."""
+    strategy, metadata = workload["spec"].get("updateStrategy", {}), workload["metadata"]
+    partition = int(strategy.get("rollingUpdate", {}).get("partition", 0))
+    if not partition and strategy.get("type") != "OnDelete":
+        return ""
+    patch = '{"spec": {"updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": 0}}}}'
+    return (
+        f"Somebody has set {f'the partition {partition}' if partition else 'OnDelete'} in the updateStrategy of the "
+        f"StatefulSet {metadata['name']}, so Kubernetes does not update all its pods. Run kubectl -n "
+        f"{metadata['namespace']} patch statefulset {metadata['name']} -p '{patch}'"
+    )
 
 
 def _last_log_line(terminated: Mapping[str, Any]) -> str:

@@ -2,6 +2,7 @@
 
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime
 from enum import StrEnum
@@ -20,6 +21,7 @@ from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.peering.cli import peer
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.recovery.minority import EMPTY, look, recover_from_minority
+from consul_cluster.operations.recovery.one_server import repair_server
 from consul_cluster.operations.recovery.total_loss import fetch_last_snapshot, form_cluster
 from consul_cluster.operations.rotation.ca import rotate_ca
 from consul_cluster.operations.rotation.certificates import rotate_certificates
@@ -37,6 +39,7 @@ from consul_cluster.operations.snapshots.save import save as save_snapshot
 from consul_cluster.operations.snapshots.temporary_server import registrations_in, temporary_server
 from consul_cluster.operations.snapshots.transactions import fits_url, limits_of, requests, write_keys
 from consul_cluster.operations.status.answers import ask
+from consul_cluster.operations.status.objects import look_at_objects
 from consul_cluster.operations.status.report import as_text
 from consul_cluster.operations.status.report import status as status_of
 from consul_cluster.operations.terminal import errors_presented, require_terminal
@@ -102,9 +105,10 @@ def status(
 
 def _print_status(stack: str, component: str | None, namespace: str | None, *, json: bool, watch: bool) -> bool:
     """Print the status, as JSON in one line if more will follow; return whether there are no problems."""
-    with errors_presented():
+    with errors_presented(), ThreadPoolExecutor() as pool:
         cluster = cluster_of(stack, component, namespace)
-        found = status_of(cluster, ask(stack, cluster), datetime.now(UTC))
+        objects = pool.submit(look_at_objects, cluster)
+        found = status_of(cluster, ask(stack, cluster), datetime.now(UTC), objects.result())
     if json:
         print(found.model_dump_json(by_alias=True, indent=None if watch else 2), flush=True)
     else:
@@ -250,6 +254,23 @@ def recover(
             print(form_cluster(stack, cluster, data, _options(config_file), yes=yes))
         else:
             print(recover_from_minority(stack, cluster, servers, yes=yes))
+
+
+@app.command()
+def repair(
+    stack: Stack,
+    server: Annotated[str, typer.Argument(help="The server, such as consul-1.", metavar="SERVER", show_default=False)],
+    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    component: Component = None,
+    namespace: Namespace = None,
+) -> None:
+    """Replace the damaged data of one server with that of the leader, also while the server crashes.
+
+    The command refuses unless the other servers have a quorum and the data. It keeps the old data on the server's
+    volume until the server votes again. If it is interrupted, run it again.
+    """
+    with errors_presented():
+        print(repair_server(stack, cluster_of(stack, component, namespace), server.removeprefix("pod/"), yes=yes))
 
 
 @app.command()

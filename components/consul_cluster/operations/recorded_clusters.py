@@ -35,6 +35,7 @@ class RecordedCluster:
     `settings` are those that the last update declared, whether it succeeded or not.
     `acl_job` is the Job that creates the ACL tokens, as the stack declares it; None if the stack has none.
     `deployments` are the names of its Deployments.
+    `objects` are its lasting objects in Kubernetes, as the last update or refresh has seen them.
     """
 
     naming: Naming
@@ -43,6 +44,7 @@ class RecordedCluster:
     settings: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
     acl_job: Mapping[str, Any] | None = field(default=None, compare=False)
     deployments: Sequence[str] = field(default=(), compare=False)
+    objects: Sequence[Mapping[str, Any]] = field(default=(), compare=False, repr=False)
 
     @property
     def record(self) -> Mapping[str, Any]:
@@ -116,7 +118,16 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
                 settings,
                 children[_JOB_TYPE].get(naming.acl, {}).get("inputs"),
                 [*children[_DEPLOYMENT_TYPE]],
+                [child["outputs"] for child in resources if child.get("parent") == urn and _is_lasting(child)],
             )
+
+
+def _is_lasting(resource: Mapping[str, Any]) -> bool:
+    """Return whether a resource is an object that the cluster needs, and whose name is no secret."""
+    outputs = resource.get("outputs", {})
+    is_own = resource["type"].startswith("kubernetes:") and not resource.get("external")
+    named = isinstance(outputs.get("metadata", {}).get("name"), str)
+    return is_own and named and outputs["kind"] not in ("Job", "CertificateRequest")
 
 
 def resources_of(exported: Mapping[str, Any]) -> list[dict[str, Any]]:

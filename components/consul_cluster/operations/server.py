@@ -10,33 +10,15 @@ from consul_cluster.basics.identity import AGENT, CLIENT, selector
 from consul_cluster.basics.kubectl import Input, Kubectl
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import (
-    ACL_DIR,
-    ACL_FILE,
     CA_CERTIFICATE,
-    CONFIG_DIR,
-    MANAGEMENT_TOKEN,
     OWN_URL,
     TLS_DIR,
 )
 from consul_cluster.kubernetes.scripts import with_library
+from consul_cluster.live.agent_shell import in_agent
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.terminal import TIMEOUT_SECONDS, OperationError, kubectl_errors
 
-# What the library needs, also in the pods of earlier versions. `api` is `curl` with the token, for answers of any size.
-# `about_agent [PATH]` prints what the agent says about itself; a server does so also without a leader.
-_SCRIPT_START = f"""
-: "${{CONSUL_HTTP_ADDR:={OWN_URL}}}" "${{CONSUL_CACERT:={TLS_DIR}/{CA_CERTIFICATE}}}"
-token={ACL_DIR}/{MANAGEMENT_TOKEN}
-[ ! -e "$token" ] || export CONSUL_HTTP_TOKEN_FILE="$token"
-api() {{
-    {{ printf 'X-Consul-Token: '; cat "${{CONSUL_HTTP_TOKEN_FILE:-/dev/null}}"; }} | curl --silent --header @- "$@"
-}}
-about_agent() {{
-    own=$(jq --raw-output '.acl.tokens.agent_recovery | values' {CONFIG_DIR}/{ACL_FILE} 2>/dev/null) || own=
-    printf 'X-Consul-Token: %s' "${{own:-$(cat "${{CONSUL_HTTP_TOKEN_FILE:-/dev/null}}")}}" |
-        curl --silent --fail --max-time 5 --header @- "{OWN_URL}/v1/agent/${{1:-self}}"
-}}
-"""
 CA_CERTIFICATES = f"cat {TLS_DIR}/{CA_CERTIFICATE}"
 """A script that prints the CA certificates that the server trusts."""
 
@@ -137,8 +119,7 @@ class Server:
 
     def _exec(self, script: str) -> list[str]:
         """Return kubectl's arguments that run a shell script in the pod."""
-        pod = self.pod or self.naming.server_pods(1)[0]
-        return ["exec", "--stdin", pod, f"--container={AGENT}", "--", "sh", "-ec", _SCRIPT_START + script, "sh"]
+        return in_agent(self.pod or self.naming.server_pods(1)[0], script)
 
     @property
     def kubernetes(self) -> Kubectl:

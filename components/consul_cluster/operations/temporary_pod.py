@@ -7,15 +7,13 @@ from typing import Any
 
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.polling import poll
+from consul_cluster.kubernetes.job_copies import reusable_metadata
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError
 
 # How long the pod may take to start, and how long it then stays if the command is killed.
 _START_SECONDS = 300
 _KEPT_SECONDS = 3600
-
-# Kubernetes adds these labels to the pods of a Job, with or without a prefix, and refuses those of another Job.
-_OF_ANOTHER_JOB = ("controller-uid", "job-name")
 
 
 @contextmanager
@@ -39,8 +37,7 @@ def waiting_job(name: str, template: Mapping[str, Any]) -> dict[str, Any]:
 
     The Job gets the labels of its pod from Kubernetes.
     """
-    metadata, spec = template["metadata"], template["spec"]
-    labels = {key: value for key, value in metadata["labels"].items() if key.rpartition("/")[2] not in _OF_ANOTHER_JOB}
+    spec = template["spec"]
     container = {**spec["containers"][0], "name": AGENT, "command": ["sleep", str(_KEPT_SECONDS)]}
     return {
         "apiVersion": "batch/v1",
@@ -50,7 +47,7 @@ def waiting_job(name: str, template: Mapping[str, Any]) -> dict[str, Any]:
             "backoffLimit": 0,
             "ttlSecondsAfterFinished": 0,
             "template": {
-                "metadata": {"labels": labels, "annotations": metadata.get("annotations", {})},
+                "metadata": reusable_metadata(template),
                 "spec": {
                     **spec,
                     "restartPolicy": "Never",

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from datetime import UTC, datetime
 from typing import Any
 
-from consul_cluster.addons.catalog.names import SYNC, pods_service
+from consul_cluster.addons.catalog.names import SYNC
 from consul_cluster.addons.gateways.names import gateway_name, gateway_service
 from consul_cluster.addons.mesh.names import MESH_SYNC
 from consul_cluster.addons.peering.names import PEER_WATCH
@@ -21,6 +21,7 @@ from consul_cluster.consul.agent_config import DATA_DIR, HTTPS_PORT
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.pod_state import READY, pod_state
 from consul_cluster.kubernetes.scripts import read_program
+from consul_cluster.live.findings import by_name
 from consul_cluster.operations.explain.service_steps import service_problems
 from consul_cluster.operations.gateway_routes import refusal, routes_of
 from consul_cluster.operations.merged_names import merged_names, name_paths
@@ -91,6 +92,8 @@ class AgentAnswer:
     certificate_subject: str
     disk_used_percent: int
     memory_need_bytes: int | None = None
+    address: str = ""
+    """The address that it advertises."""
 
 
 @dataclass(frozen=True)
@@ -99,8 +102,7 @@ class Answers:
 
     `pods` are the agents' pods as Kubernetes has them, and `agents` the answers of those that answer, by name. In the
     pods `stopped`, no agent runs. `workload_problems` say why Jobs, such as the checks of an update, cannot start, and
-    which pods for peers are not ready. `cron_jobs` are the CronJobs, by name. `formed` is whether the
-    ConfigMap exists that keeps servers without data from starting alone.
+    which pods for peers are not ready. `cron_jobs` are the CronJobs, by name.
     `members` and `raft_peers` are those of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL
     tokens; None if nothing is, or if no server answers. `update_problem` is what is wrong with the stack's last update.
@@ -112,7 +114,6 @@ class Answers:
     stopped: Collection[str] = ()
     workload_problems: Sequence[str] = ()
     cron_jobs: Mapping[str, Mapping[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
-    formed: bool = True
     members: Sequence[Mapping[str, Any]] = ()
     raft_peers: Sequence[Mapping[str, Any]] = ()
     unready: Sequence[str] = ()
@@ -135,15 +136,12 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     naming = cluster.naming
     server = Server(naming, timeout_seconds=_SHORT_TIMEOUT_SECONDS)
     update = pool.submit(update_problem, stack, _LONG_TIMEOUT_SECONDS)
-    mark = pool.submit(server.kubectl, "get", "configmap", naming.formed, "--ignore-not-found", "--output=name")
-    missing = pool.submit(list, _missing_mesh_services(server, cluster))
     listed = server.objects("pods,jobs,cronjobs", selector({INSTANCE_LABEL: naming.name}))
-    every_pod = _by_name(listed, "Pod")
+    every_pod = by_name(listed, "Pod")
     pods = {name: pod for name, pod in every_pod.items() if pod["metadata"]["labels"].get(NAME_LABEL) == AGENT}
     job_pods = {name: pod for name, pod in every_pod.items() if "job-name" in pod["metadata"]["labels"]}
-    workload_problems = [*cannot_start(job_pods), *_refused_pods(server, _by_name(listed, "Job"))]
-    cron_jobs = _by_name(listed, "CronJob")
-    formed = bool(mark.result())
+    workload_problems = [*cannot_start(job_pods), *_refused_pods(server, by_name(listed, "Job"))]
+    cron_jobs = by_name(listed, "CronJob")
     if not pods:
         raise OperationError(
             "\n".join(workload_problems)
@@ -154,14 +152,13 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     beside_agents = (*(gateway_name(naming, each) for each in cluster.gateways), naming.of(PEER_WATCH), *syncs)
     deployments = [name for name in beside_agents if name in cluster.deployments]
     workload_problems += not_ready(every_pod, deployments)
-    workload_problems += missing.result()
     asked = [replace(server, pod=name, timeout_seconds=_timeout_seconds(pod)) for name, pod in pods.items()]
     answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
     agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
     stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
     servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
     if not servers:
-        return Answers(pods, agents, stopped, workload_problems, cron_jobs, formed, update_problem=update.result())
+        return Answers(pods, agents, stopped, workload_problems, cron_jobs, update_problem=update.result())
     # The leader, or else one with much data: others may know nothing about the cluster.
     best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
     server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
@@ -184,7 +181,6 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
         stopped,
         workload_problems,
         cron_jobs,
-        formed,
         members.result(),
         raft_peers.result(),
         [*unready, *(keys.result() or ())],
@@ -227,25 +223,6 @@ def _service_problems(server: Server, cluster: RecordedCluster) -> Iterator[str]
             yield f"The instances of the Service {service} are not up to date: {problem}"
 
 
-def _missing_mesh_services(server: Server, cluster: RecordedCluster) -> Iterator[str]:
-    if server.naming.of(MESH_SYNC) not in cluster.deployments:
-        return
-    name = pods_service(server.naming)
-    # The user may lack the right to list them.
-    with suppress(OperationError):
-        services = server.objects("services", "--all-namespaces", f"--field-selector=metadata.name={name}")
-        found = {each["metadata"]["namespace"] for each in services}
-        for namespace in sorted({*cluster.settings.get("meshNamespaces", ()), server.naming.namespace} - found):
-            yield (
-                f"The Service {namespace}/{name} is missing, so the health of the mesh's pods there is not updated. "
-                "Run pulumi up --refresh"
-            )
-
-
-def _by_name(objects: Sequence[dict[str, Any]], kind: str) -> dict[str, dict[str, Any]]:
-    return {item["metadata"]["name"]: item for item in objects if item["kind"] == kind}
-
-
 def _timeout_seconds(pod: Mapping[str, Any]) -> int:
     return _LONG_TIMEOUT_SECONDS if pod_state(pod) == READY else _SHORT_TIMEOUT_SECONDS
 
@@ -270,6 +247,7 @@ def _ask_pod(server: Server) -> AgentAnswer | str:
         certificate_subject=subject,
         disk_used_percent=int(disk.split()[4].removesuffix("%")),
         memory_need_bytes=int(sum(map(float, memory.split()))) or None,
+        address=agent.get("Member", {}).get("Addr", ""),
     )
 
 

@@ -4,7 +4,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.basics.identity import NAME_LABEL
-from consul_cluster.kubernetes.pod_state import CRASH_REMEDY, ENDING, READY, crash, obstacle, pod_state, with_remedy
+from consul_cluster.kubernetes.pod_state import ENDING, READY, crash, crash_remedy, obstacle, pod_state, with_remedy
 
 
 def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -18,7 +18,7 @@ def crashed(agent_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     """Yield the agents that have crashed, and have not passed their startup probes again."""
     for name, pod in agent_pods.items():
         if how := crash(pod):
-            yield f"{name}: {how}. {CRASH_REMEDY}"
+            yield f"{name}: {how}. {crash_remedy(how, pod=name)}"
 
 
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:

@@ -17,6 +17,7 @@ from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import container_of_agent
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
 from consul_cluster.operations.status.json_model import JsonModel
+from consul_cluster.operations.status.objects import ObjectReport
 from consul_cluster.operations.status.peer_states import PeerStatus, as_line, peer_problems, peer_states
 from consul_cluster.operations.status.pod_problems import crashed
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS
@@ -28,8 +29,8 @@ _MEMBER_STATUS = ("none", "alive", "leaving", "left", "failed")
 _NO_POD = "none"
 
 _NO_LEADER = (
-    "No server leads, so nothing can be written. Bring servers back until a majority runs. If their disks are gone for "
-    "good, run consul-cluster recover"
+    "No server leads, so nothing can be written. Bring servers back until a majority runs. If their disks are lost "
+    "permanently, run consul-cluster recover"
 )
 _UNKNOWN_LEADER = (
     "No server said who leads, but there may be a leader. The machines or the network may be overloaded, or Consul may "
@@ -70,7 +71,7 @@ class Status(JsonModel):
     tolerated_losses: int
     """How many more voters may fail while the cluster still accepts writes."""
     may_restart_servers: bool
-    """Whether the pre-flight check finds no problem with the servers and the gossip keys."""
+    """Whether the pre-flight check finds no problem with the servers and the gossip keys, and new pods can start."""
     keys: Mapping[str, Sequence[int]]
     """The generations of each key that every agent had after the last successful update, by setting."""
     ca_expiry: datetime | None
@@ -86,9 +87,9 @@ class Status(JsonModel):
     """What is worth knowing although the cluster is as declared. It does not change the exit code."""
 
 
-def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
+def status(cluster: RecordedCluster, answers: Answers, now: datetime, objects: ObjectReport | None = None) -> Status:
     """Return the state of a cluster, given the stack's state and what the running cluster says."""
-    agents = list(_agents(cluster, answers))
+    agents, objects = list(_agents(cluster, answers)), objects or ObjectReport()
     voters = [agent for agent in agents if agent.raft in ("leader", "voter")]
     # A server that is going down still answers for some seconds.
     answering = [agent for agent in voters if agent.name in answers.agents and agent.pod == READY]
@@ -102,7 +103,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         voters=len(voters),
         voters_that_answer=len(answering),
         tolerated_losses=max(len(answering) - majority(len(voters)), 0),
-        may_restart_servers=leader is not None and not answers.unready,
+        may_restart_servers=leader is not None and not answers.unready and not objects.blocks_restart,
         keys={setting: cluster.generations(setting) for setting in KEY_SETTINGS},
         ca_expiry=ca_expiry,
         snapshots_scheduled=cluster.naming.of(SNAPSHOT) in answers.cron_jobs,
@@ -111,18 +112,19 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime) -> Status:
         agents=agents,
         peers=peers,
         problems=[
+            *objects.problems,
+            *_wrong_addresses(cluster, answers, objects.addresses),
             *answers.workload_problems,
             *crashed(answers.pods),
             *filter(None, (answers.update_problem, answers.token_problem)),
             *(answers.unready if leader else [_why_no_leader(cluster, answers)]),
             *_problems_of_agents(_declared(cluster, answers), agents),
-            *([] if answers.formed else [f"The ConfigMap {cluster.naming.formed} is missing: run pulumi up"]),
             *_problems_of_keys(cluster, answers),
             *_problems_of_certificates(cluster, agents, ca_expiry, now),
             *_problems_of_cron_jobs(cluster, answers, now),
             *peer_problems(cluster, peers),
         ],
-        warnings=sorted({*filter(None, map(unmaintained_warning, _images(answers)))}),
+        warnings=[*sorted({*filter(None, map(unmaintained_warning, _images(answers)))}), *objects.warnings],
     )
 
 
@@ -214,6 +216,15 @@ def _problems_of_agents(declared: Collection[str], agents: Sequence[Agent]) -> I
     versions = sorted({agent.version for agent in agents if agent.version})
     if len(versions) > 1:
         yield f"The agents run different versions: {', '.join(versions)}. If no update is running, run pulumi up"
+
+
+def _wrong_addresses(cluster: RecordedCluster, answers: Answers, addresses: Mapping[str, str]) -> Iterator[str]:
+    for name, answer in answers.agents.items():
+        if answer.address != addresses.get(name, answer.address):
+            yield (
+                f"{name} advertises the address {answer.address}, but its Service has {addresses[name]}: run kubectl "
+                f"-n {cluster.naming.namespace} delete pod {name}"
+            )
 
 
 def _problems_of_keys(cluster: RecordedCluster, answers: Answers) -> Iterator[str]:

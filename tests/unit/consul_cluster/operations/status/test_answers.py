@@ -66,7 +66,7 @@ def answers(monkeypatch: pytest.MonkeyPatch) -> dict[str, Any]:
         return {"Servers": []} if "raft" in path else []
 
     def kubectl(_server: Server, *arguments: str, stdin: Input = None) -> str:
-        return "" if "configmap" in arguments else pods("consul-0", "consul-1", "consul-2")
+        return pods("consul-0", "consul-1", "consul-2")
 
     monkeypatch.setattr("consul_cluster.operations.status.answers.update_problem", Mock(return_value="it failed"))
     monkeypatch.setattr(Server, "run", run)
@@ -83,7 +83,6 @@ def test_every_pod_is_asked(answers: dict[str, Any]) -> None:
     )
     assert [*found.pods] == ["consul-0", "consul-1", "consul-2"]
     assert found.unready == ["consul-1 is not a healthy voter"]
-    assert not found.formed
     assert found.update_problem == "it failed"
 
 

@@ -1,0 +1,181 @@
+"""Find what would keep a server's new pod from starting: one reader, and one pure function."""
+
+import json
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple, cast
+
+from consul_cluster.basics.identity import selector
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
+from consul_cluster.kubernetes.platform import Node, nodes_in
+from consul_cluster.kubernetes.pod_state import with_remedy
+from consul_cluster.live.findings import Finding, by_name, claim_names, deleted_storage, volumes_of
+from consul_cluster.live.room import exceeded_quotas, grows, without_node
+
+# What admission says about a pod, unlike an API server that is unreachable. The second pattern is about the question.
+_REFUSED = re.compile("forbidden|denied|is invalid|failed calling webhook", re.IGNORECASE)
+_NOT_ASKED = re.compile("cannot create resource|does not support dry run")
+
+_RUNNING = "--field-selector=status.phase!=Succeeded,status.phase!=Failed"
+
+
+class Source(NamedTuple):
+    """A Secret or a ConfigMap that a pod needs, with a key if it needs that one."""
+
+    kind: str
+    name: str
+    key: str = ""
+
+
+@dataclass(frozen=True)
+class Surroundings:
+    """What Kubernetes says about the servers' next pods. What it did not say is empty, and named in `unchecked`."""
+
+    objects: Sequence[Object] = ()
+    """The servers' pods, claims and volumes, and the quotas of the namespace."""
+    nodes: Sequence[Node] = ()
+    neighbours: Sequence[Object] = ()
+    """The pods of all namespaces. They are read only if a server may not fit where it is."""
+    missing: Sequence[Source] = ()
+    admitted: Object = field(default_factory=dict[str, Any])
+    """The pod that a dry run has created."""
+    refusal: str = ""
+    """What the dry run has said instead."""
+    unchecked: str = ""
+
+
+def obstacles(servers: Object, around: Surroundings) -> Iterator[Finding]:
+    """Yield why a pod of the StatefulSet `servers` could not start in place of one that runs. Pure."""
+    yield from deleted_storage(servers, around.objects)
+    for kind, name, key in around.missing:
+        lack = f"has no key {key}" if key else "is missing"
+        way = "If the stack declares it, pulumi up --refresh restores it. Otherwise restore it yourself"
+        yield Finding(f"The {kind} {name} {lack}, and a server's new pod needs it. {way}", missing=name)
+    # The dry run has counted its pod on top of the one that it would replace.
+    if around.refusal and "exceeded quota" not in around.refusal:
+        gone = re.search(r'serviceaccount "(.*?)" not found|no PriorityClass with name (\S+)', around.refusal)
+        yield Finding(
+            f"Kubernetes would refuse a server's new pod: {with_remedy(around.refusal.rstrip('.'))}. Change the "
+            "settings so that it accepts the pod, or ask the platform's owner",
+            missing=gone[1] or gone[2] if gone else "",
+        )
+    if not (old_pods := _old_pods(servers, around.objects)):
+        return
+    new = around.admitted or _expected(servers, old_pods[0])
+    quotas = [
+        quota
+        for name, quota in by_name(around.objects, "ResourceQuota").items()
+        if not quota["spec"].keys() & {"scopes", "scopeSelector"} or f"exceeded quota: {name}," in around.refusal
+    ]
+    yield from exceeded_quotas(quotas, old_pods, new)
+    if around.nodes:
+        yield from without_node(old_pods, new, volumes_of(servers, around.objects), around.nodes, around.neighbours)
+
+
+def sources(pod: Mapping[str, Any]) -> list[Source]:
+    """Return the Secrets, the ConfigMaps and their keys without which a pod with this spec does not start. Pure."""
+    volumes = pod.get("volumes", ())
+    projected = [source for volume in volumes for source in volume.get("projected", {}).get("sources", ())]
+    found: list[Source] = []
+    for volume in (*volumes, *projected):
+        for kind, source in (("Secret", volume.get("secret")), ("ConfigMap", volume.get("configMap"))):
+            if source and not source.get("optional"):
+                keys = ["", *(item["key"] for item in source.get("items", ()))]
+                found += (Source(kind, source.get("secretName") or source["name"], key) for key in keys)
+    return [*dict.fromkeys(found)]
+
+
+def read_surroundings(kubectl: Kubectl, servers: Object) -> Surroundings:
+    """Ask Kubernetes about the pods of the StatefulSet `servers`, whose template may be a future one."""
+    namespace, labels = servers["metadata"]["namespace"], selector(servers["spec"]["selector"]["matchLabels"])
+    questions: dict[str, Callable[[], Any]] = {
+        "the servers' claims": lambda: kubectl.objects(namespace, "pods,persistentvolumeclaims", labels),
+        "quotas": lambda: kubectl.objects(namespace, "resourcequotas"),
+        "nodes": lambda: nodes_in(kubectl.objects("", "nodes")),
+        "the Secrets that servers mount": lambda: _missing(kubectl, servers),
+        "admission policies": lambda: _dry_run(kubectl, servers),
+    }
+    with ThreadPoolExecutor(len(questions)) as pool:
+        answers: dict[str, Any] = dict(zip(questions, pool.map(answer, questions.values()), strict=True))
+    own, quotas, nodes, missing, tried = map(_known, answers.values())
+    admitted, refusal = cast("tuple[Object, str]", tried or ({}, ""))
+    volumes = answers["the servers' volumes"] = answer(read_volumes, kubectl, own)
+    old_pods, neighbours = _old_pods(servers, own), list[Object]()
+    new = _expected(servers, old_pods[0]) if old_pods and not admitted else admitted
+    # The list of all pods may be long.
+    if any(grows(old, new) for old in old_pods) or (nodes and any(without_node(old_pods, new, {}, nodes, ()))):
+        neighbours = answers["free room on the nodes"] = answer(kubectl.objects, "", "pods", "-A", _RUNNING)
+    objects = [*own, *quotas, *_known(volumes)]
+    return Surroundings(objects, nodes, _known(neighbours), missing, admitted, refusal, not_checked(answers))
+
+
+def read_volumes(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:
+    """Return the PersistentVolumes of the claims among the objects."""
+    names = [
+        *filter(None, (each["spec"].get("volumeName") for each in by_name(objects, "PersistentVolumeClaim").values()))
+    ]
+    return kubectl.objects("", "persistentvolumes", *names, "--ignore-not-found") if names else []
+
+
+def _known(found: Any) -> Any:
+    return () if isinstance(found, KubectlError) else found
+
+
+def _old_pods(servers: Object, objects: Sequence[Object]) -> list[Object]:
+    """Return the pods that a rolling update replaces, in its order."""
+    pods = by_name(objects, "Pod")
+    return [pods[name] for name in reversed(claim_names(servers)) if name in pods]
+
+
+def _expected(servers: Object, old: Object) -> Object:
+    """Return the new pod without a dry run: its template, with what admission has added to the `old` pod. Pure."""
+    spec, containers = servers["spec"]["template"]["spec"], {each["name"]: each for each in old["spec"]["containers"]}
+    for container in spec["containers"]:
+        before, own = (each.get("resources", {}) for each in (containers.get(container["name"], {}), container))
+        resources = {kind: before.get(kind, {}) | own.get(kind, {}) for kind in ("requests", "limits")}
+        containers[container["name"]] = {**container, "resources": resources}
+    added = {key: old["spec"][key] for key in ("initContainers", "priority") if key in old["spec"]}
+    return {"spec": {**added, **spec, "containers": [*containers.values()]}}
+
+
+def _missing(kubectl: Kubectl, servers: Object) -> list[Source]:
+    """Return the sources that do not exist. A key counts only if its object does."""
+    needed = sources(servers["spec"]["template"]["spec"])
+    names = sorted({f"{each.kind}/{each.name}" for each in needed})
+    found = kubectl.objects(servers["metadata"]["namespace"], *names, "--ignore-not-found")
+    keys = {
+        (each["kind"], each["metadata"]["name"]): {*each.get("data", ()), *each.get("binaryData", ())} for each in found
+    }
+    return [
+        each for each in needed if (each.key and each.key not in keys[each[:2]] if each[:2] in keys else not each.key)
+    ]
+
+
+def _dry_run(kubectl: Kubectl, servers: Object) -> tuple[Object, str]:
+    """Let admission judge a pod like those of the StatefulSet. Return the pod that would exist, or the refusal."""
+    metadata, template = servers["metadata"], servers["spec"]["template"]
+    owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": metadata["name"], "uid": metadata["uid"]}
+    data = {
+        "name": servers["spec"]["volumeClaimTemplates"][0]["metadata"]["name"],
+        "persistentVolumeClaim": {"claimName": next(iter(claim_names(servers).values()), "none")},
+    }
+    pod = {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            **template["metadata"],
+            "generateName": f"{metadata['name']}-",
+            "ownerReferences": [{**owner, "controller": True}],
+        },
+        "spec": {**template["spec"], "volumes": [*template["spec"]["volumes"], data]},
+    }
+    create = ("--namespace", metadata["namespace"], "create", "--filename=-", "--dry-run=server", "--validate=false")
+    try:
+        return kubectl.json(*create, stdin=json.dumps(pod).encode()), ""
+    except KubectlError as error:
+        said = " ".join(line for line in error.errors.splitlines() if not line.startswith("Warning:"))
+        if not _REFUSED.search(said) or _NOT_ASKED.search(said) or "Unable to connect" in said:
+            raise
+        return {}, said.rpartition('"STDIN": ')[2]

@@ -1,0 +1,117 @@
+"""Whether the quotas and the nodes have room for the servers' new pods. Pure."""
+
+from collections import Counter
+from collections.abc import Iterator, Mapping, Sequence
+from decimal import Decimal
+from typing import Any, cast
+
+from consul_cluster.basics.identity import HOSTNAME_LABEL
+from consul_cluster.basics.kubectl import Object
+from consul_cluster.kubernetes.platform import Node
+from consul_cluster.live.findings import Finding
+from consul_cluster.settings import quantity
+
+Amounts = dict[str, Decimal]
+
+
+def amounts(pod: Object, kind: str = "requests") -> Amounts:
+    """Return the `requests` or the `limits` of a pod, by resource."""
+    starters = pod["spec"].get("initContainers", ())
+    lasting = (*pod["spec"]["containers"], *(each for each in starters if each.get("restartPolicy") == "Always"))
+    total = cast("Amounts", Counter())
+    for container in lasting:
+        for resource, amount in container.get("resources", {}).get(kind, {}).items():
+            total[resource] += quantity(amount)
+    for container in starters:
+        for resource, amount in container.get("resources", {}).get(kind, {}).items():
+            total[resource] = max(total[resource], quantity(amount))
+    return dict(total)
+
+
+def grows(old: Object, new: Object) -> bool:
+    """Return whether a new pod requests more of a resource than the old one."""
+    before = amounts(old)
+    return any(amount > before.get(resource, 0) for resource, amount in amounts(new).items())
+
+
+def exceeded_quotas(quotas: Sequence[Object], old_pods: Sequence[Object], new: Object) -> Iterator[Finding]:
+    """Yield each quota that would refuse a pod while pods like `new` replace the `old_pods` one at a time."""
+    needed, freed = _charged(new), [*map(_charged, old_pods)]
+    for quota in quotas:
+        name, status = quota["metadata"]["name"], quota.get("status", {})
+        for resource in sorted(needed.keys() & status.get("hard", {}).keys() & status.get("used", {}).keys()):
+            hard, used = status["hard"][resource], status["used"][resource]
+            growth = [needed[resource] - each.get(resource, 0) for each in freed]
+            if any(quantity(used) + sum(growth[: done + 1]) > quantity(hard) for done in range(len(growth))):
+                yield Finding(
+                    f"The quota {name} has no room for the servers' new pods: it allows {hard} of {resource}, and "
+                    f"{used} are in use. Raise the quota, or lower serverResources"
+                )
+
+
+def _charged(pod: Object) -> Amounts:
+    """Return what a pod counts in a quota, by the names that a quota may use."""
+    requests = amounts(pod)
+    prefixed = {f"{kind}.{name}": each for kind in ("requests", "limits") for name, each in amounts(pod, kind).items()}
+    return {"pods": Decimal(1), "count/pods": Decimal(1), **requests, **prefixed}
+
+
+def without_node(
+    old_pods: Sequence[Object],
+    new: Object,
+    volumes: Mapping[str, Object],
+    nodes: Sequence[Node],
+    neighbours: Sequence[Object],
+) -> Iterator[Finding]:
+    """Yield each server for whose `new` pod no node has room. `neighbours` are other pods, as far as they are known.
+
+    This is certain only if the server's volume is on one node. Otherwise an autoscaler may add a node.
+    """
+    # The scheduler evicts pods of a lower priority.
+    staying = [each for each in neighbours if each["spec"].get("priority", 0) >= new["spec"].get("priority", 0)]
+    placed = {each["metadata"]["uid"]: (each["spec"].get("nodeName"), each) for each in (*staying, *old_pods)}
+    hard = (each for each in new["spec"].get("topologySpreadConstraints", ()) if "minDomains" in each)
+    apart = any(each["topologyKey"] == HOSTNAME_LABEL for each in hard)
+    servers = [each["metadata"]["uid"] for each in old_pods]
+    for old in old_pods:
+        name, uid = old["metadata"]["name"], old["metadata"]["uid"]
+        own, _ = placed.pop(uid)
+        terms = volumes.get(name, {}).get("spec", {}).get("nodeAffinity", {}).get("required", {})
+        terms = terms.get("nodeSelectorTerms", ())
+        taken = {placed[each][0] for each in servers if apart and each in placed} - {own}
+        usable = [node for node in nodes if _matches(node, terms) and node.name not in taken]
+        reasons = {
+            node.name: _refusal(node, new, [pod for place, pod in placed.values() if place == node.name])
+            for node in sorted(usable, key=lambda node: node.name != own)
+        }
+        placed[uid] = (chosen := next((node for node, reason in reasons.items() if not reason), None)) or own, new
+        if chosen is None:
+            keys = [each["key"] for term in terms for each in term.get("matchExpressions", ())]
+            local = any("zone" not in key and "region" not in key for key in keys)
+            reason = next(iter(reasons.values()), "the node of its volume does not exist")
+            others = "Its volume is on that node" if local else "No other node has room, unless an autoscaler adds one"
+            yield Finding(
+                f"No node would take a new pod of the server {name}: {reason}. {others}. Make room or uncordon the "
+                "node, or change serverResources, nodeSelector or tolerations",
+                certain=local,
+                server=name,
+            )
+
+
+def _matches(node: Node, terms: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether a node may have a volume with this affinity. Only the operator In rules a node out."""
+    required = ([each for each in term.get("matchExpressions", ()) if each["operator"] == "In"] for term in terms)
+    return not terms or any(all(node.labels.get(each["key"]) in each["values"] for each in term) for term in required)
+
+
+def _refusal(node: Node, pod: Object, others: Sequence[Object]) -> str:
+    """Return why a node with the pods `others` would not take a pod; an empty string if it would."""
+    if reason := node.refusal(pod["spec"].get("nodeSelector", {}), pod["spec"].get("tolerations", ())):
+        return reason
+    used = [*map(amounts, others)]
+    for resource, amount in amounts(pod).items():
+        if resource in node.allocatable:
+            free = quantity(node.allocatable[resource]) - sum(each.get(resource, 0) for each in used)
+            if amount > free:
+                return f"{node.name} has too little free {resource}"
+    return ""

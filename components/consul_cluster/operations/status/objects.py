@@ -1,0 +1,94 @@
+"""Look at the stack's objects in Kubernetes, and at what would keep a server from starting again."""
+
+import json
+from collections.abc import Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from functools import partial
+
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
+from consul_cluster.changes.live_refusals import released
+from consul_cluster.kubernetes.pod_state import paused_rollout
+from consul_cluster.live.findings import by_name, described_moves, moved_agents
+from consul_cluster.live.obstacles import Surroundings, obstacles, read_surroundings
+from consul_cluster.operations.recorded_clusters import RecordedCluster
+from consul_cluster.operations.status.drift import drift
+
+# kubectl reads the objects of a kind one after the other, and a cluster may have a hundred Services.
+_ANSWER_SECONDS = 60
+_CALLS_AT_ONCE = 4
+
+
+@dataclass(frozen=True)
+class ObjectReport:
+    """What the objects say. `addresses` are those that the agents must advertise, as far as this is known, by name."""
+
+    problems: Sequence[str] = ()
+    warnings: Sequence[str] = ()
+    blocks_restart: bool = False
+    addresses: Mapping[str, str] = field(default_factory=dict[str, str])
+
+
+def look_at_objects(cluster: RecordedCluster) -> ObjectReport:
+    """Return what kubectl's current context has of the cluster. What cannot be read is named in a warning."""
+    kubectl, kinds = Kubectl(seconds=_ANSWER_SECONDS), sorted({each["kind"] for each in cluster.objects})
+    # A call for each kind, because the user may lack the right to read some.
+    with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
+        answers = dict(zip(kinds, pool.map(partial(answer, _read, kubectl, cluster), kinds), strict=True))
+    stateful_sets = answers.get("StatefulSet", [])
+    servers = by_name([] if isinstance(stateful_sets, KubectlError) else stateful_sets, "StatefulSet")
+    own = servers.get(cluster.naming.name)
+    return object_report(cluster, answers, read_surroundings(kubectl, own) if own else Surroundings())
+
+
+def object_report(
+    cluster: RecordedCluster, answers: Mapping[str, Sequence[Object] | KubectlError], around: Surroundings
+) -> ObjectReport:
+    """Return the report from the live objects of each kind. Pure."""
+    naming = cluster.naming
+    live = {_key(each): each for found in answers.values() if not isinstance(found, KubectlError) for each in found}
+    read = [each for each in cluster.objects if not isinstance(answers[each["kind"]], KubectlError)]
+    missing = {each["metadata"]["name"] for each in read if _key(each) not in live}
+    objects = [each for each in live.values() if each["metadata"].get("namespace") in (None, naming.namespace)]
+    stateful_sets = by_name(objects, "StatefulSet")
+    servers = stateful_sets.get(naming.name)
+    found = [each for each in obstacles(servers, around) if each.missing not in missing] if servers else []
+    volumes = by_name(objects, "PersistentVolume")
+    moves = moved_agents(naming, objects)
+    problems = [
+        *(drift(each, live.get(_key(each)), naming.namespace) for each in read),
+        *(each.text for each in found if each.certain),
+        *released([name for name, volume in volumes.items() if _is_released(volume, cluster)]),
+        *map(paused_rollout, stateful_sets.values()),
+        *described_moves(moves),
+    ]
+    services = {} if moves or cluster.settings.get("serverAddresses") else by_name(objects, "Service")
+    return ObjectReport(
+        problems=[*dict.fromkeys(filter(None, problems))],
+        warnings=[
+            *filter(None, (*(each.text for each in found if not each.certain), not_checked(answers), around.unchecked))
+        ],
+        blocks_restart=bool(servers and any(each.certain for each in obstacles(servers, around))),
+        addresses={name: service["spec"]["clusterIP"] for name, service in services.items()},
+    )
+
+
+def _is_released(volume: Object, cluster: RecordedCluster) -> bool:
+    """Return whether the volume of a declared server has lost its claim."""
+    is_used = volume["metadata"]["name"].endswith(tuple(f"-{pod}" for pod in cluster.server_pods))
+    return is_used and volume["status"].get("phase") == "Released"
+
+
+def _key(subject: Object) -> tuple[str, str, str]:
+    return subject["kind"], subject["metadata"].get("namespace", ""), subject["metadata"]["name"]
+
+
+def _read(kubectl: Kubectl, cluster: RecordedCluster, kind: str) -> list[Object]:
+    items = {
+        _key(each): {"apiVersion": each["apiVersion"], "kind": kind, "metadata": {"name": name, "namespace": namespace}}
+        for each in cluster.objects
+        for found, namespace, name in [_key(each)]
+        if found == kind
+    }
+    manifest = json.dumps({"apiVersion": "v1", "kind": "List", "items": [*items.values()]}).encode()
+    return kubectl.objects("", "--filename=-", "--ignore-not-found", "--show-managed-fields", stdin=manifest)

@@ -1,0 +1,113 @@
+"""What keeps a server's new pod from starting. tests/e2e/others has a real Kubernetes."""
+
+import json
+
+import pytest
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from consul_cluster.basics.identity import HOSTNAME_LABEL, ZONE_LABEL
+from consul_cluster.basics.kubectl import Kubectl
+from consul_cluster.kubernetes.platform import Node
+from consul_cluster.live.obstacles import Source, Surroundings, obstacles, read_surroundings, sources
+from consul_cluster.live.room import amounts
+from tests.support.graph import declare, development
+from tests.support.live_objects import claim, pod, quota, servers, volume
+from tests.support.scripts import write_program
+
+seeded = settings(derandomize=True, database=None, deadline=None)
+PODS = [pod(f"consul-{ordinal}", f"node-{ordinal}") for ordinal in range(3)]
+CORDONED = [{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}]
+
+
+def node(number, cpu="1", taints=()):
+    return Node(f"node-{number}", {HOSTNAME_LABEL: f"node-{number}", ZONE_LABEL: "a"}, taints, {"cpu": cpu})
+
+
+def storage(key=HOSTNAME_LABEL):
+    values = [f"node-{ordinal}" if key == HOSTNAME_LABEL else "a" for ordinal in range(3)]
+    return [each for ordinal in range(3) for each in (claim(ordinal), volume(ordinal, {key: values[ordinal]}))]
+
+
+def found(stateful_set, *objects, **around):
+    return [*obstacles(stateful_set, Surroundings([*PODS, *objects], **around))]
+
+
+@seeded
+@given(st.integers(0, 400), st.integers(0, 400), st.integers(0, 1500), st.integers(0, 2500))
+def test_a_quota_is_an_obstacle_exactly_if_a_step_of_the_rollout_exceeds_it(old, new, others, hard):
+    used, fails = others + 3 * old, False
+    pods = [pod(f"consul-{ordinal}", "node-0", f"{old}m") for ordinal in range(3)]
+    around = Surroundings([*pods, quota("requests.cpu", f"{hard}m", f"{used}m")])
+    for _ in pods:
+        used += new - old
+        fails |= used > hard
+    assert bool([*obstacles(servers(f"{new}m"), around)]) is fails
+
+
+@seeded
+@given(st.integers(1, 1200), st.lists(st.integers(0, 900), min_size=3, max_size=3))
+def test_a_local_volume_needs_room_on_its_own_node(new, taken):
+    neighbours = [pod(f"app-{number}", f"node-{number}", f"{cpu}m") for number, cpu in enumerate(taken)]
+    findings = found(servers(f"{new}m"), *storage(), nodes=[*map(node, range(4))], neighbours=neighbours + PODS)
+    assert {each.server for each in findings} == {f"consul-{n}" for n, cpu in enumerate(taken) if cpu + new > 1000}
+    assert all(each.certain for each in findings)
+
+
+def test_a_server_that_can_move_gets_at_most_a_warning():
+    nodes = [node(0, taints=CORDONED), node(1), node(2)]
+    assert found(servers(), *storage(ZONE_LABEL), nodes=nodes) == []
+    spread = servers(topologySpreadConstraints=[{"topologyKey": HOSTNAME_LABEL, "minDomains": 3}])
+    (warning,) = found(spread, *storage(ZONE_LABEL), nodes=nodes)
+    assert (warning.certain, "unless an autoscaler adds one" in warning.text) == (False, True)
+    assert found(spread, *storage(ZONE_LABEL), nodes=[*nodes, node(3)]) == []
+
+
+def test_pods_of_a_lower_priority_make_room():
+    around = {"nodes": [*map(node, range(3))], "neighbours": [pod("app", "node-1", "900m")]}
+    assert len(found(servers("500m"), *storage(), **around)) == 1
+    assert found(servers("500m", priority=10), *storage(), **around) == []
+
+
+def test_a_scoped_quota_counts_only_if_the_dry_run_names_it():
+    full = quota("pods", "2", "3", scopes=["BestEffort"])
+    assert found(servers(), full) == []
+    (finding,) = found(servers(), full, refusal="forbidden: exceeded quota: team, requested: pods=1")
+    assert "it allows 2 of pods, and 3 are in use" in finding.text
+
+
+def test_what_admission_adds_counts():
+    admitted = pod("new", "", "100m")
+    admitted["spec"]["initContainers"] = [{**admitted["spec"]["containers"][0], "restartPolicy": "Always"}]
+    assert str(amounts(admitted)["cpu"]) == "0.200"
+    assert found(servers(), quota("cpu", "500m", "300m")) == []
+    assert len(found(servers(), quota("cpu", "500m", "300m"), admitted=admitted)) == 1
+
+
+def test_what_is_unknown_is_no_obstacle():
+    assert [*obstacles(servers(), Surroundings())] == found(servers("900")) == []
+
+
+def test_the_sources_of_the_declared_servers():
+    needed = sources(declare(development()).of_kind("StatefulSet")["consul"]["spec"]["template"]["spec"])
+    assert {Source("Secret", "consul", "consul-key.pem"), Source("ConfigMap", "consul-addresses")} <= {*needed}
+    assert not {"consul-hooks", "consul-formed"} & {each.name for each in needed}
+
+
+@pytest.mark.parametrize(
+    ("said", "refused"),
+    [
+        ('Error from server (Forbidden): error when creating "STDIN": pods "c" is forbidden: violates Pod', True),
+        ('Error from server: error when creating "STDIN": admission webhook "a" denied the request: no', True),
+        ('Error from server (InternalError): Internal error occurred: failed calling webhook "a": EOF', True),
+        ('Error from server (Forbidden): pods is forbidden: User "u" cannot create resource "pods"', False),
+        ('Error from server (BadRequest): admission webhook "a" does not support dry run', False),
+        ("Unable to connect to the server: getting credentials: access denied", False),
+    ],
+)
+def test_only_an_answer_of_admission_is_a_refusal(tmp_path, monkeypatch, said, refused):
+    script = f"case \"$*\" in *create*) echo '{said}' >&2; exit 1 ;; esac; echo '{json.dumps({'items': []})}'"
+    write_program(tmp_path, "kubectl", script)
+    monkeypatch.setenv("PATH", str(tmp_path))
+    around = read_surroundings(Kubectl(), servers())
+    assert (bool(around.refusal), "Not checked: admission policies" in around.unchecked) == (refused, not refused)
