@@ -416,3 +416,6 @@ config:
   # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps in production.
   kubernetes:upsertExistingObjects:
     value: true
+  # Replace no object because of a new kubeconfig. The program itself refuses one for another Kubernetes cluster.
+  kubernetes:clusterIdentifier:
+    value: consul-cluster

@@ -79,7 +79,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
 def _declare(plan: Plan, add_ons: AddOns, failure: Failure, steps: Steps) -> Parts:
     """Declare the resources, phase by phase. Return what the outputs need."""
     base = phases.lay_foundation(plan, phases.guard(plan, steps), steps)
-    checked = phases.check_servers(base, add_ons.create_checks(base, steps.next()), failure, steps)
+    checked = phases.check_servers(plan, base, add_ons.create_checks(base, steps.next()), failure, steps)
     prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
     agents = phases.run_agents(base, checked, prepared, steps)
     healthy = phases.check_health(base, agents, steps)

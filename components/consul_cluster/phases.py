@@ -16,11 +16,12 @@ from consul_cluster.agents.agent_files import (
     fill_secrets,
     mark_formed,
 )
-from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision, watch_seconds
+from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
-from consul_cluster.changes.guard import ServersGuard, create_guard, mark_healthy
+from consul_cluster.changes.guard import create_guard, mark_healthy
 from consul_cluster.changes.record import USED_ADD_ONS
 from consul_cluster.checks.plan import Plan
+from consul_cluster.checks.servers_guard import ServersGuard
 from consul_cluster.consul.acl_tokens import Token, all_tokens
 from consul_cluster.contribution import Contribution, workload_names
 from consul_cluster.engine.failures import Failure
@@ -32,7 +33,7 @@ from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
-from consul_cluster.kubernetes.namespace import create_namespace, refuse_unknown
+from consul_cluster.kubernetes.namespace import create_namespace, not_replaced, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
@@ -136,7 +137,7 @@ def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Founda
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
     settings, added, given, keys, opts = plan.settings, plan.added, plan.given_cas, credentials.keys, steps.next()
     unchecked = create_namespace(plan.naming, settings, plan.update, opts)
-    secrets = create_certificate_secrets(unchecked, opts)
+    secrets = create_certificate_secrets(unchecked, not_replaced(unchecked, opts))
     cluster = create_priority_class(refuse_unknown(unchecked, secrets), opts)
     authority = Authority(plan.naming.name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
     certificates = authority.sign_for_agents(cluster.naming, opts)
@@ -153,7 +154,7 @@ def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Founda
     return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, opts)
 
 
-def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
+def check_servers(plan: Plan, base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, after `others`, the checks of add-ons.
 
     A pre-flight check that passed in a failed update would not run again, so the next could not restart servers.
@@ -161,11 +162,11 @@ def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, ste
     steps.done(*others)
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
-    guard = ServersGuard(cluster.naming.name, volumes, watch_seconds(cluster.settings), base.opts)
+    guard = ServersGuard(cluster, volumes, plan.moves, base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
-    job = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(job)
-    return Checked(job, guard, failure, steps.next())
+    guard.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
+    steps.done(guard.preflight.job)
+    return Checked(guard.preflight.job, guard, failure, steps.next())
 
 
 def prepare(

@@ -6,7 +6,10 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.pod_template import Role, max_unavailable, pod_template
+from consul_cluster.basics.identity import DAEMON_SET
+from consul_cluster.engine.hooks import hooked
 from consul_cluster.kubernetes.cluster import Cluster
+from consul_cluster.kubernetes.pending_pod import watch_rollout
 
 # The number of nodes is unknown here. One at a time, about 100 clients restart in this time.
 DAEMON_SET_MINUTES = 60
@@ -30,5 +33,5 @@ def create_daemon_set(
     name = cluster.naming.clients
     limit = f"{DAEMON_SET_MINUTES}m"
     limits = pulumi.ResourceOptions(custom_timeouts=pulumi.CustomTimeouts(create=limit, update=limit))
-    opts = pulumi.ResourceOptions.merge(opts, limits)
+    opts = hooked(pulumi.ResourceOptions.merge(opts, limits), watch_rollout(DAEMON_SET, name, DAEMON_SET_MINUTES, opts))
     return DaemonSet(name, metadata=metadata, spec=spec, opts=opts)

@@ -33,7 +33,7 @@ from consul_cluster.engine.output_values import UNKNOWN
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import waivers
-from consul_cluster.kubernetes.pending_pod import watch_stateful_set
+from consul_cluster.kubernetes.pending_pod import watch_rollout
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.scripts import shell, with_library
 from consul_cluster.settings import CoreSettings
@@ -45,7 +45,7 @@ _VOTE_PROBES = 1800
 _VOTE_TIMEOUT_SECONDS = 3
 
 # Production watches every server. Development watches the first one briefly, to keep its rolling update fast.
-_PRODUCTION_WATCH_SECONDS = 60
+PRODUCTION_WATCH_SECONDS = 60
 _DEVELOPMENT_WATCH_SECONDS = 5
 
 # The script gives the agent 4 s. On an overloaded node, the script itself can need much longer.
@@ -220,7 +220,7 @@ def agent_specs(
 
 def watch_seconds(settings: CoreSettings) -> int:
     """Return for how long a server with a new pod template must vote until it has started."""
-    return _PRODUCTION_WATCH_SECONDS if settings.production else _DEVELOPMENT_WATCH_SECONDS
+    return PRODUCTION_WATCH_SECONDS if settings.production else _DEVELOPMENT_WATCH_SECONDS
 
 
 def _watch(settings: CoreSettings) -> list[str]:
@@ -326,7 +326,7 @@ def _stateful_set(
     name = str(metadata.get("name"))
     opts = pulumi.ResourceOptions.merge(
         protected(opts, when=cluster.update.protects_data),
-        pulumi.ResourceOptions(custom_timeouts=limits, hooks=watch_stateful_set(name, max(minutes), opts)),
+        pulumi.ResourceOptions(custom_timeouts=limits, hooks=watch_rollout("StatefulSet", name, max(minutes), opts)),
     )
     return StatefulSet(name, metadata=metadata, spec=spec, opts=opts)
 

@@ -20,7 +20,7 @@ _USED_NAMESPACE = Refusal(
     "stack's state is lost, recover it: docs/how-to/operations/recover.md",
 )
 _MISSING_NAMESPACE = Refusal(
-    "any change, if Kubernetes no longer has the namespace of a cluster that was healthy",
+    "any change, if Kubernetes no longer has the namespace or the objects of a cluster that was healthy",
     "the kubeconfig's current context may show another Kubernetes cluster, and the update would create a second, empty "
     "Consul cluster there",
     "Choose the right context; or, if the namespace was deleted, run pulumi refresh, then pulumi up again",
@@ -31,8 +31,42 @@ _FORGOTTEN_ALIAS = Refusal(
     "Add the old URN to the option aliases of the component, or set the parent back",
 )
 
-LIVE_REFUSALS = (_USED_NAMESPACE, _MISSING_NAMESPACE, _LOST_STATE, _FORGOTTEN_ALIAS)
+_REPLACED_PROVIDER = Refusal(
+    "another kubeconfig for the same Kubernetes, if the provider has no `clusterIdentifier`",
+    "Pulumi would replace the provider, and then delete the cluster's objects",
+    "Set kubernetes:clusterIdentifier, or the argument cluster_identifier of your own Provider, to any fixed value. "
+    "Then follow docs/how-to/pipelines.md, Change the kubeconfig",
+)
+_BLOCKED_RESTART = Refusal(
+    "a restart of the servers, if a new pod could not start",
+    "a server would stop, and stay down",
+    "Remove the obstacle that the error names; or set `allowDegraded`",
+)
+
+LIVE_REFUSALS = (
+    _USED_NAMESPACE,
+    _MISSING_NAMESPACE,
+    _LOST_STATE,
+    _FORGOTTEN_ALIAS,
+    _REPLACED_PROVIDER,
+    _BLOCKED_RESTART,
+)
 """The kinds of these refusals, for docs/explanation/security.md."""
+
+REPLACED_PROVIDER = (
+    "Pulumi takes the provider's new configuration, such as a new kubeconfig, for another Kubernetes cluster: "
+    f"{_REPLACED_PROVIDER.reason}. {_REPLACED_PROVIDER.way}"
+)
+
+LEFT_OUT = (
+    "This update would restart or remove servers, but the last pre-flight check belongs to an earlier update. Run "
+    "pulumi up without --target and --exclude"
+)
+
+FOREIGN_ROLLOUT = (
+    "Somebody else has started a rolling update of the servers, for example with kubectl rollout restart: wait for its "
+    "end, or cancel it with kubectl rollout undo. Then run pulumi up again"
+)
 
 UNCONFIRMED = (
     "The stack's state would record a change as confirmed, although this update has left out the health check or the "
@@ -74,16 +108,29 @@ def misleading_alias(name: str) -> str:
     )
 
 
-def unchecked(urn: str) -> str:
-    """Return the message for an update of the servers' StatefulSet or ConfigMap without a pre-flight check."""
+def unchecked(urn: str, reason: str) -> str:
+    """Return the message for an update of the servers' StatefulSet or ConfigMap that kubectl cannot check first."""
     start, _, name = urn.rpartition("::")
     job = f"{start.rpartition('kubernetes:')[0]}kubernetes:batch/v1:Job::{name}-preflight"
     return (
-        "This update would restart or remove servers, but the last pre-flight check belongs to an earlier update: that "
-        "update was interrupted, or the servers' StatefulSet was changed, or the agents' ConfigMap deleted, by other "
-        "means. Use no --target or --exclude. If `kubectl rollout restart` is running, wait for its end. If the update "
-        "is still refused, run the check again: "
-        f"pulumi up --replace '{job}'"
+        "This update would restart or remove servers, so the pre-flight check must run again, but the program cannot "
+        f"start it: {reason}. Make kubectl work; or run pulumi up --replace '{job}'"
+    )
+
+
+def blocked(obstacles: Sequence[str]) -> Iterator[str]:
+    """Yield a message if there are `obstacles` to a restart of the servers, each with its way out."""
+    if obstacles:
+        yield "This update would stop servers that could not start again. No server was stopped."
+        yield from obstacles
+        yield "If you are sure that they can start, set allowDegraded to true for this update"
+
+
+def another_kubernetes(naming: Naming) -> str:
+    """Return the message for a provider whose cluster has none of the objects in the stack's state."""
+    return (
+        f"This Kubernetes has none of the objects of the cluster {naming.name} in the namespace {naming.namespace}: "
+        f"{_MISSING_NAMESPACE.reason}. {_MISSING_NAMESPACE.way}"
     )
 
 

@@ -10,13 +10,12 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import forgotten_alias
 from consul_cluster.changes.record import MARK_SUFFIX
-from consul_cluster.changes.stack_state import STASH_TYPE, objects_in, outputs_of, qualified_type
+from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, STASH_TYPE, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.existence import NewProviderError, NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import State
 
-_CONFIG_MAP = "kubernetes:core/v1:ConfigMap"
 _STACK = "pulumi:pulumi:Stack"
 
 
@@ -66,9 +65,9 @@ def _may_be_the_same(naming: Naming, other: State, opts: pulumi.ResourceOptions)
     if record["input"]["namespace"] != naming.namespace:
         return False
     # Pulumi generates the name of this ConfigMap, so no other Kubernetes cluster has it.
-    for config in objects_in(other, _CONFIG_MAP, naming.name, naming.namespace):
+    for config in objects_in(other, CONFIG_MAP_TYPE, naming.name, naming.namespace):
         try:
-            return result_of(exists(_CONFIG_MAP, f"{naming.namespace}/{config['metadata']['name']}", opts))
+            return result_of(exists(CONFIG_MAP_TYPE, f"{naming.namespace}/{config['metadata']['name']}", opts))
         except NoAnswerError as error:
             return not isinstance(error, NewProviderError)
     # The state has no ConfigMap. If the other cluster was healthy, a refresh has removed it; if not, it may be new.

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Self, cast
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.stack_state import STASH_TYPE, objects_in, outputs_of
+from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, STASH_TYPE, objects_in, outputs_of
 from consul_cluster.engine.stack import State
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS, generations
@@ -126,6 +126,7 @@ class Record:
     namespaces: tuple[str, ...] = ()
     """The namespaces of all attempts."""
     interruptions: int = 0
+    """How many updates had to run the pre-flight check although the settings were the same."""
     accessors: frozenset[str] = frozenset()
     """The accessor IDs of all ACL tokens that were ever declared."""
     used_add_ons: UsedAddOns = field(default=UsedAddOns())
@@ -197,7 +198,7 @@ def _used_add_ons(naming: Naming, record: Mapping[str, Any], state: State) -> Us
     """
     job, files = (
         next(objects_in(state, kind, naming.acl, naming.namespace), dict[str, Any]())
-        for kind in ("kubernetes:batch/v1:Job", "kubernetes:core/v1:ConfigMap")
+        for kind in ("kubernetes:batch/v1:Job", CONFIG_MAP_TYPE)
     )
     pod = job.get("spec", {}).get("template", {}).get("spec", {})
     variables = {

@@ -26,8 +26,7 @@ from consul_cluster.settings.generations import TOKEN_SETTINGS
 ADOPTS = "CONSUL_CLUSTER_ADOPTS"
 """The environment variable that `consul-cluster adopt` sets: the cluster runs, although the state does not have it."""
 
-# The type of the patches that fill Secrets with keys and certificates.
-_SECRET_PATCH = "kubernetes:core/v1:SecretPatch"  # noqa: S105 - a type
+_SECRET = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
 
 
 @dataclass(frozen=True)
@@ -66,7 +65,9 @@ class Update:
     has_namespace: bool = False
     """Whether an earlier update has created the namespace."""
     filled_secrets: bool = False
-    """Whether an earlier update has given the agents their certificates."""
+    """Whether the state has a patch that gives agents their certificates."""
+    secrets: frozenset[str] = frozenset()
+    """The names of the Secrets for certificates that the state has."""
     adopts: bool = False
     """Whether `consul-cluster adopt` takes over a running cluster."""
 
@@ -97,7 +98,7 @@ class Update:
 
     @property
     def interruptions(self) -> int:
-        """Return how many updates began after one that had changed keys and did not finish."""
+        """Return a number whose change runs the pre-flight check again."""
         return self.record["interruptions"]
 
     @property
@@ -111,14 +112,21 @@ class Update:
 
 
 def update_of(
-    name: str, settings: CoreSettings, state: State, *, adopts: bool = False, connected: bool = True
+    name: str,
+    settings: CoreSettings,
+    state: State,
+    *,
+    adopts: bool = False,
+    connected: bool = True,
+    moved: bool = False,
 ) -> Update:
-    """Return this update of the cluster `name`. `connected` is whether the program can read from Kubernetes.
+    """Return this update of the cluster `name`.
 
+    `connected` is whether the program can read from Kubernetes, and `moved` whether agents get other addresses.
     Raises RunError if the namespace cannot change as the settings say.
     """
     namespace, naming = settings.namespace, Naming(name, settings.namespace)
-    last = read_record(naming, state)
+    last, secrets = read_record(naming, state), (name, naming.clients)
     created = outputs_of(state, "kubernetes:core/v1:Namespace", name).values()
     has_namespace = namespace in {outputs.get("metadata", {}).get("name") for outputs in created}
     _check_owner(settings, last.values, has_namespace=has_namespace)
@@ -146,7 +154,7 @@ def update_of(
             "attempt": attempt,
             "serversSoFar": servers,
             "namespaces": namespaces,
-            "interruptions": last.interruptions + last.changes_keys,
+            "interruptions": last.interruptions + (last.changes_keys or moved),
             "outsideAgents": [*settings.outside_agents],
             # The policies accept servers without protection only while a cluster starts over.
             **({"startsOver": True} if starts_over else {}),
@@ -164,7 +172,8 @@ def update_of(
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
         has_namespace=has_namespace,
-        filled_secrets=any(objects_in(state, _SECRET_PATCH, name, namespace)),
+        filled_secrets=any(any(objects_in(state, f"{_SECRET}Patch", each, namespace)) for each in secrets),
+        secrets=frozenset(each for each in secrets if any(objects_in(state, _SECRET, each, namespace))),
         adopts=adopts,
     )
 

@@ -1,1 +1,1 @@
-"""What an update observes, and what it decides."""
+"""What an update observes, and what it decides: README.md beside this file."""

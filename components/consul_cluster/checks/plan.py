@@ -8,8 +8,10 @@ from typing import Any
 import pulumi
 
 from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
+from consul_cluster.changes.live_refusals import another_kubernetes, blocked
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
@@ -20,11 +22,11 @@ from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
+from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, moved_agents
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import PROJECT, CoreSettings, Problem, SettingsError
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, expiring_cas, given_cas, unusable_cas
 
 
@@ -38,6 +40,7 @@ class Plan:
     added: Contribution
     given_cas: Mapping[int, GivenCa]
     last_outputs: Mapping[str, Any]
+    moves: Sequence[Move]
     warnings: Sequence[str]
     notes: Sequence[str]
 
@@ -47,12 +50,15 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     naming, platform, depends = facts.naming, facts.platform, bool(facts.opts.depends_on)
     _check_declaration(declared, facts)
     settings = with_storage(declared, facts.update, platform, depends=depends)
+    moves, adopts = moved_agents(naming, facts.objects), facts.update.adopts
     # The volumes are part of the update's record.
-    update = update_of(naming.name, settings, facts.state, adopts=facts.update.adopts, connected=facts.connected)
+    update = update_of(naming.name, settings, facts.state, adopts=adopts, connected=facts.connected, moved=bool(moves))
     given = given_cas(settings.ca_certificates, settings.ca_keys)
     fingerprints = {generation_name(CA_KEY, generation): fingerprint(ca.identity) for generation, ca in given.items()}
     if refused := refused_changes(settings, update, fingerprints):
         raise pulumi.RunError("\n".join(refused))
+
+    live = _check_live_objects(settings, update, moves, facts)
 
     inquiries = facts.added.inquiries
     judged = [found for each in inquiries for found in each.judge([facts.answers[asked] for asked in each.questions])]
@@ -62,6 +68,7 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
         raise SettingsError(problems)
 
     warnings = [
+        *live,
         *(f"Unless a resource in depends_on changes this, {problem}" for problem in lacking),
         *_warnings(settings, update, given, facts),
         *facts.added.warnings,
@@ -72,7 +79,9 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     notes = (facts.connected and not_checked(unanswered), not declared.names_storage and described_storage(settings))
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
-    return Plan(naming, settings, update, facts.added, given, outputs, warnings, [note for note in notes if note])
+    return Plan(
+        naming, settings, update, facts.added, given, outputs, moves, warnings, [note for note in notes if note]
+    )
 
 
 def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
@@ -99,6 +108,22 @@ def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
         *added.problems,
     ]:
         raise SettingsError(problems)
+
+
+def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[Move], facts: Facts) -> list[str]:
+    """Raise RunError if this is another Kubernetes, or if servers would restart without their data. Return warnings.
+
+    The servers' guard looks again before any restart, but by then the agents' ConfigMap may have been replaced.
+    """
+    naming = facts.naming
+    if facts.is_here is False and not update.adopts:
+        raise pulumi.RunError(another_kubernetes(naming))
+    servers = by_name(facts.objects, "StatefulSet").get(naming.name)
+    found = [each.text for each in deleted_storage(servers, facts.objects)] if servers else []
+    restarts = update.last.restarts_servers(settings) or any(move.config_map == naming.addresses for move in moves)
+    if found and restarts and not settings.allow_degraded:
+        raise pulumi.RunError("\n".join(blocked(found)))
+    return [*found, *described_moves(moves)]
 
 
 def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], facts: Facts) -> Iterator[str]:

@@ -11,6 +11,7 @@ from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import MANAGEMENT_MOUNT, management_volume
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.changes.record import USED_VARIABLE
 from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
@@ -29,7 +30,6 @@ from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job, run_
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.kubernetes.scripts import in_sequence
-from consul_cluster.trust.fingerprint import fingerprint
 
 # Servers with expired certificates answer no call, so wait until they have reloaded, and two minutes more.
 _MINUTES = RELOAD_MINUTES + 2

@@ -11,6 +11,7 @@ from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import GOSSIP_MOUNT, gossip_volume, token_environment, token_mounts, token_volumes
 from consul_cluster.agents.stateful_sets import rollout_minutes
 from consul_cluster.agents.token_secrets import Acl
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.identity import HEALTH
 from consul_cluster.consul.acl_tokens import GENERATION_META
 from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, HTTPS_PORT, KEYRING, RELOAD_MINUTES, SERVER_TLS_PORTS
@@ -21,7 +22,6 @@ from consul_cluster.kubernetes.immutable import create_config_map
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.settings import CoreSettings
 from consul_cluster.trust.authority import AgentCertificates
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.keys import Keys
 from consul_cluster.trust.subject import organizational_unit
 

@@ -1,5 +1,7 @@
 """The pre-flight check: `pulumi up` changes the servers and the gossip keys only if this Job succeeds."""
 
+from typing import NamedTuple
+
 import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
@@ -19,6 +21,7 @@ from consul_cluster.consul.agent_config import (
     election_seconds,
 )
 from consul_cluster.jobs import SCRIPTS
+from consul_cluster.jobs.evidence import has_succeeded
 from consul_cluster.jobs.script_job import JOB_MINUTES, Script, create_job
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, in_sequence
@@ -39,6 +42,13 @@ _LEAST_MEMORY = "128Mi"
 _MINUTES_TO_LEAVE = 3
 
 
+class Preflight(NamedTuple):
+    """The check's Job, and whether it checks what is declared. It does not if `--target` has left a part of it out."""
+
+    job: Job
+    current: pulumi.Output[bool]
+
+
 def create_preflight(
     cluster: Cluster,
     files: AgentFiles,
@@ -46,7 +56,7 @@ def create_preflight(
     acl: Acl | None,
     revision: pulumi.Output[str],
     opts: pulumi.ResourceOptions,
-) -> Job:
+) -> Preflight:
     """Create the Job that checks the running cluster, and makes servers leave that are no longer declared.
 
     Other generations of keys, or a changed `revision`, the hash of the servers' spec, run it again. It uses the
@@ -102,4 +112,6 @@ def create_preflight(
             *extra_mounts(settings),
         ],
     )
-    return create_job(naming.preflight, cluster, files, script, opts)
+    job = create_job(naming.preflight, cluster, files, script, opts)
+    has_files = files.config.data.apply(lambda data: data == files.config_files)
+    return Preflight(job, pulumi.Output.all(has_succeeded(job, script.environment), has_files).apply(all))

@@ -8,7 +8,12 @@ from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import PodTemplateSpecArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
+from consul_cluster.engine.hooks import hooked
 from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.pending_pod import watch_rollout
+
+# Pulumi's default.
+_WAIT_MINUTES = 10
 
 
 def create_deployment(
@@ -24,4 +29,5 @@ def create_deployment(
     """Create a Deployment, by default with one pod. `fields` are further fields of its spec."""
     spec: Any = {"replicas": 1, "selector": {"match_labels": selector}, "template": template, **fields}
     metadata = {**metadata, "annotations": {**annotations, **WAIT_FOR_ROLLOUT}}
+    opts = hooked(opts, watch_rollout("Deployment", name, _WAIT_MINUTES, opts))
     return Deployment(name, metadata=metadata, spec=spec, opts=opts)

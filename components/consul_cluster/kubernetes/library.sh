@@ -32,15 +32,19 @@ among() { case " $2 " in *" $1 "*) ;; *) return 1 ;; esac }
 # `bracketed ADDRESS`: print an IP address as the host of a URL.
 bracketed() { case $1 in *:*) echo "[$1]" ;; *) echo "$1" ;; esac }
 
+# `say_why SINCE TEXT`: when a wait has lasted 20 s, print its reason for `pulumi up`, which watches the log. Fail until then.
+say_why() { [ "$(now)" -ge $(($1 + 20)) ] && echo "Waiting: $(one_line "$2" | cut -c -300)" >&2; }
+
 # `retry SECONDS MESSAGE COMMAND…`: run the command once a second until it succeeds, and print its output. Fail so long after its
 # first failure, or at once if it exits with $REFUSED. `pulumi up` shows the last 2 KiB of a log.
 retry() {
-    local seconds="$1" message="$2" deadline='' said
+    local seconds="$1" message="$2" deadline='' named='' said
     shift 2
     until said=$("$@" 2>&1); do
         [ $? != "${REFUSED-}" ] || { printf '%s\n' "$said" >&2; return "$REFUSED"; }
         deadline=${deadline:-$(($(now) + seconds))}
         [ "$(now)" -lt "$deadline" ] || { printf '%s\n' "$message after $seconds s:" "$said" >&2; return 1; }
+        [ "$named" ] || ! say_why $((deadline - seconds)) "$message: $said" || named=yes
         sleep 1
     done
     [ -z "$said" ] || printf '%s\n' "$said"
@@ -217,7 +221,7 @@ udp_is_closed() {
         "Gossip needs UDP port 8301: open it between the nodes, in their firewall or security group, and run pulumi up again."
 }
 
-# `fingerprint KEY`: the same as in trust/fingerprint.py.
+# `fingerprint KEY`: the same as in basics/fingerprint.py.
 fingerprint() { printf %s "$1" | sha256sum | cut -c 1-32; }
 
 # Succeed if the file $KEYRING has the keys with the fingerprints $GOSSIP_FINGERPRINTS, in this order.

@@ -1,21 +1,26 @@
 """The namespace of a cluster, and how a stack recognises that it belongs to others."""
 
+import base64
 import hashlib
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
 import pulumi
 from pulumi_kubernetes.core.v1 import Namespace, Secret
 from pulumi_kubernetes.meta.v1.outputs import ObjectMeta
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.identity import PROJECT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import RefusedError
-from consul_cluster.changes.live_refusals import lost_state, missing_namespace, used_namespace
+from consul_cluster.changes.live_refusals import REPLACED_PROVIDER, lost_state, missing_namespace, used_namespace
 from consul_cluster.changes.update import Update
+from consul_cluster.consul.agent_config import GOSSIP_KEY
 from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.mocks import is_mocked
+from consul_cluster.engine.order import known_after
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import stack_name
 from consul_cluster.kubernetes.cluster import Cluster
@@ -26,6 +31,11 @@ from consul_cluster.settings import CoreSettings
 _POD_SECURITY = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in ("enforce", "audit", "warn")}
 
 _OWNER = f"{PROJECT}/owner"
+
+_NAMESPACE = "kubernetes:core/v1:Namespace"
+_SECRET = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
+
+_Data = Mapping[str, str] | None
 
 
 def refuse_takeover(
@@ -41,24 +51,54 @@ def refuse_takeover(
     namespace, child = naming.namespace, pulumi.ResourceOptions(parent=component)
     try:
         if settings.create_namespace and not update.has_namespace:
-            if not result_of(exists("kubernetes:core/v1:Namespace", namespace, opts)):
+            if not result_of(exists(_NAMESPACE, namespace, opts)):
                 return
             metadata = result_of(value_of(Namespace.get(f"{naming.name}-existing", namespace, child).metadata))
             if metadata and (user := other_user(metadata, _owner(naming), dry_run=False)):
                 raise pulumi.RunError(used_namespace(namespace, user))
         for name in () if update.filled_secrets else (naming.name, naming.clients):
-            if _has_data(namespace, name, component, opts):
+            if is_foreign(_data(namespace, name, component, opts), update):
                 raise pulumi.RunError(lost_state(namespace, naming.name))
     except NoAnswerError as error:
         pulumi.warn(f"Cannot check whether others use the namespace {namespace}: {error}", component)
 
 
-def _has_data(namespace: str, secret: str, component: pulumi.Resource, opts: pulumi.ResourceOptions) -> bool:
-    if not result_of(exists("kubernetes:core/v1:Secret", f"{namespace}/{secret}", opts)):
-        return False
+def _data(namespace: str, secret: str, component: pulumi.Resource, opts: pulumi.ResourceOptions) -> _Data:
+    if not result_of(exists(_SECRET, f"{namespace}/{secret}", opts)):
+        return None
     # The state keeps what is read, and `kubectl apply` copies the data into an annotation.
     hidden = pulumi.ResourceOptions(parent=component, additional_secret_outputs=["metadata"])
-    return bool(result_of(value_of(Secret.get(f"{secret}-existing", f"{namespace}/{secret}", hidden).data)))
+    return result_of(value_of(Secret.get(f"{secret}-existing", f"{namespace}/{secret}", hidden).data))
+
+
+def is_foreign(data: _Data, update: Update) -> bool:
+    """Return whether a Secret for certificates, which no update in the state has filled, is another cluster's. Pure.
+
+    A refresh removes the patch of a deleted Secret from the state. The record of a healthy cluster still has the keys.
+    """
+    if not data or not update.healthy:
+        return bool(data)
+    key = base64.b64decode(data.get(GOSSIP_KEY, "")).decode(errors="replace")
+    return bool(key) and fingerprint(key) not in update.last.values.values()
+
+
+def not_replaced(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    """Return the options of the Secrets for certificates, the first objects in a namespace of others.
+
+    If Pulumi creates a Secret that the state and Kubernetes both have, it is replacing the provider.
+    """
+    if cluster.settings.create_namespace or not cluster.update.healthy:
+        return opts
+
+    async def refuse(args: pulumi.ResourceHookArgs) -> None:
+        with suppress(NoAnswerError):
+            if args.name in cluster.update.secrets and await exists(
+                _SECRET, f"{cluster.naming.namespace}/{args.name}", opts
+            ):
+                raise RefusedError(REPLACED_PROVIDER)
+
+    hook = resource_hook(f"{cluster.naming.name}-namespace", refuse, previews=True)
+    return hooked(opts, pulumi.ResourceHookBinding(before_create=[hook]))
 
 
 def create_namespace(naming: Naming, settings: CoreSettings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
@@ -72,7 +112,12 @@ def create_namespace(naming: Naming, settings: CoreSettings, update: Update, opt
         return Cluster(naming, settings, update, pulumi.Output.from_input(settings.namespace))
 
     async def refuse(_args: pulumi.ResourceHookArgs) -> None:
-        raise RefusedError(missing_namespace(settings.namespace))
+        missing = missing_namespace(settings.namespace)
+        try:
+            found = await exists(_NAMESPACE, settings.namespace, opts)
+        except NoAnswerError:
+            raise RefusedError(f"{missing}\nIf the namespace exists: {REPLACED_PROVIDER}") from None
+        raise RefusedError(REPLACED_PROVIDER if found else missing)
 
     if update.healthy and update.has_namespace:
         hook = resource_hook(f"{naming.name}-namespace", refuse, previews=True)
@@ -115,11 +160,13 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
     that exists. This check is for previews, and for updates in which `refuse_takeover` gets no answer.
     """
     if cluster.update.filled_secrets or cluster.update.adopts:
-        return cluster
+        # In a namespace of others, nothing may change before the hook of `not_replaced` has run.
+        first = () if cluster.settings.create_namespace else secrets
+        return replace(cluster, namespace=known_after(first, cluster.namespace)) if first else cluster
 
     async def check() -> None:
         # Without a cluster, a preview does not know the data. Then `value_of` returns None; `apply` would not run.
-        if any([await value_of(secret.data) for secret in secrets]):
+        if any([is_foreign(await value_of(secret.data), cluster.update) for secret in secrets]):
             raise pulumi.RunError(lost_state(cluster.naming.namespace, cluster.naming.name))
 
     checked = pulumi.Output.all(cluster.namespace, check())

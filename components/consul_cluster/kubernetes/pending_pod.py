@@ -1,26 +1,43 @@
-"""Say why a pod of a Job or a StatefulSet does not start, while the update waits for it.
+"""Say why a Job or a rollout does not end, while the update waits for it.
 
 Pulumi leaves out the reasons of a Job's containers, such as an image that does not exist (processPodMessages in its
 Kubernetes provider), and those of a claim. It shows others only as progress, until its time-out.
 """
 
 import asyncio
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Generator, Sequence
+from contextlib import contextmanager
+from functools import partial
 
 import pulumi
 
 from consul_cluster.basics.identity import selector
-from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object
+from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer
 from consul_cluster.engine.hooks import resource_hook, unique_hook_name
 from consul_cluster.engine.output_values import hook_value
 from consul_cluster.engine.provider_config import kubectl_of
-from consul_cluster.kubernetes.pod_state import CRASH, CRASH_REMEDY, crash, obstacle, with_remedy
+from consul_cluster.kubernetes.pod_state import (
+    CRASH,
+    HELD,
+    READY,
+    added_container,
+    crash,
+    crash_remedy,
+    obstacle,
+    paused_rollout,
+    pod_state,
+    slow_deletion,
+    with_remedy,
+)
 
 # The time between two looks. Most Jobs end before the first look.
 _SECONDS = 10
 
 # An agent's pod may be Pending for so many looks in a row, while its volume is created or attached.
 _AGENT_LOOKS = 3
+
+WAITING = "Waiting"
+"""The first word of a reason that may be no fault."""
 
 Look = Callable[[Kubectl, Object], tuple[str, str]]
 """Returns, for a workload's metadata, a phrase that names a pod, and what keeps it from starting, if anything does."""
@@ -31,32 +48,43 @@ def watch_job(name: str, minutes: int, opts: pulumi.ResourceOptions, advice: str
 
     `advice` follows the warning about an image that cannot be pulled. It also follows a failure, even without kubectl.
     """
-    return _Watch(name, _look_at_job, 1, minutes, opts, advice).hooks
+    return _Watch(_look_at_job, 1, minutes, opts, advice).hooks(name)
 
 
-def watch_stateful_set(name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.ResourceHookBinding:
-    """Return the hooks that warn of an agent's pod that stays Pending, crashes or is refused. They need kubectl."""
-    return _Watch(name, _look_at_stateful_set, _AGENT_LOOKS, minutes, opts).hooks
+def watch_rollout(kind: str, name: str, minutes: int, opts: pulumi.ResourceOptions) -> pulumi.ResourceHookBinding:
+    """Return the hooks that name what a StatefulSet, a DaemonSet or a Deployment waits for. They need kubectl."""
+    return _Watch(partial(_look_at_rollout, kind), _AGENT_LOOKS, minutes, opts).hooks(name)
+
+
+@contextmanager
+def watching_job(metadata: Object, minutes: int, opts: pulumi.ResourceOptions) -> Generator[None]:
+    """Watch a Job that Pulumi does not create. `metadata` has its namespace and its labels."""
+    task = asyncio.create_task(_Watch(_look_at_job, 1, minutes, opts).watch(metadata))
+    try:
+        yield
+    finally:
+        task.cancel()
 
 
 class _Watch:
     """Looks at the pods of a resource while Pulumi creates or updates it, for at most `minutes`."""
 
-    def __init__(
-        self, name: str, look: Look, looks: int, minutes: int, opts: pulumi.ResourceOptions, advice: str = ""
-    ) -> None:
-        """Prepare the hooks. A pod is named when so many `looks` in a row have found an obstacle."""
+    def __init__(self, look: Look, looks: int, minutes: int, opts: pulumi.ResourceOptions, advice: str = "") -> None:
+        """Prepare the watch. A pod is named when so many `looks` in a row have found an obstacle."""
         self._look, self._looks, self._minutes, self._opts = look, looks, minutes, opts
         self._advice = advice
         self._task: asyncio.Task[None] | None = None
+
+    def hooks(self, name: str) -> pulumi.ResourceHookBinding:
+        """Return the hooks that start and stop the watch of a resource."""
         start, stop = resource_hook(f"{name}-starts", self._start), resource_hook(f"{name}-ends", self._stop)
-        errors = [pulumi.ErrorHook(unique_hook_name(f"{name}-fails"), self._advise)] if advice else None
-        self.hooks = pulumi.ResourceHookBinding(
+        errors = [pulumi.ErrorHook(unique_hook_name(f"{name}-fails"), self._advise)] if self._advice else None
+        return pulumi.ResourceHookBinding(
             before_create=[start], after_create=[stop], before_update=[start], after_update=[stop], on_error=errors
         )
 
     async def _start(self, args: pulumi.ResourceHookArgs) -> None:
-        self._task = asyncio.create_task(self._watch(await hook_value(args.new_inputs, "metadata")))
+        self._task = asyncio.create_task(self.watch(await hook_value(args.new_inputs, "metadata")))
 
     async def _stop(self, _args: pulumi.ResourceHookArgs) -> None:
         if self._task:
@@ -67,7 +95,7 @@ class _Watch:
         # Do not try again.
         return False
 
-    async def _watch(self, metadata: Object) -> None:
+    async def watch(self, metadata: Object) -> None:
         """Name each kind of reason once."""
         named, seen = set[str](), list[str]()
         for _ in range(self._minutes * 60 // _SECONDS):
@@ -84,10 +112,15 @@ class _Watch:
             kind = reason.partition(":")[0].replace("ImagePullBackOff", "ErrImagePull")
             if kind == "Pulling":
                 pulumi.info(f"{pod} is Pending. {reason}", ephemeral=True)
+            elif kind == WAITING:
+                if pod not in named:
+                    named.add(pod)
+                    pulumi.info(f"{pod} waits{reason.removeprefix(WAITING)}")
             elif kind not in named:
                 named.add(kind)
                 # One line: until the update ends, Pulumi shows only the first.
-                state, remedy = ("is not ready", f" {CRASH_REMEDY}.") if kind == CRASH else ("cannot start", "")
+                state = {CRASH: "is not ready", HELD: "is held up"}.get(kind, "cannot start")
+                remedy = f" {crash_remedy(reason)}." if kind == CRASH else ""
                 if "ImagePull" in reason and self._advice:
                     remedy = f" {self._advice}."
                 advice = f"{pod} {state}, and the update waits for it. To give up, press Ctrl-C.{remedy}"
@@ -105,19 +138,45 @@ def _look_at_job(kubectl: Kubectl, metadata: Object) -> tuple[str, str]:
     pods = _sorted(kubectl, namespace, "pods", selector(jobs[-1]["spec"]["selector"]["matchLabels"]))
     if not pods:
         return f"The pod of the Job {jobs[-1]['metadata']['name']}", _refusal(kubectl, jobs[-1])
-    return _pending(kubectl, pods[-1]) if pods[-1]["status"]["phase"] == "Pending" else ("", "")
+    pod, phrase = pods[-1], f"The pod {pods[-1]['metadata']['name']}"
+    if added := added_container(pod, jobs[-1]["spec"]["template"]):
+        return phrase, added
+    if pod["status"]["phase"] == "Pending":
+        return _pending(kubectl, pod)
+    # The script says what it waits for: say_why in library.sh.
+    said = _last_line(kubectl, pod) if pod["status"]["phase"] == "Running" else ""
+    return phrase, said if said.startswith(f"{WAITING}:") else ""
 
 
-def _look_at_stateful_set(kubectl: Kubectl, metadata: Object) -> tuple[str, str]:
-    """Look at the oldest pod that is Pending or has crashed, or else for a pod that Kubernetes has refused."""
+def _look_at_rollout(kind: str, kubectl: Kubectl, metadata: Object) -> tuple[str, str]:
+    """Look at the oldest pod with a fault, or else for a pod that Kubernetes has refused, or one that is not ready."""
     namespace, name = metadata["namespace"], metadata["name"]
-    live = kubectl.get(namespace, "statefulset", name)
-    pods = _sorted(kubectl, namespace, "pods", selector(live["spec"]["selector"]["matchLabels"]))
+    live = kubectl.get(namespace, kind, name)
+    labels = selector(live["spec"]["selector"]["matchLabels"])
+    pods = _sorted(kubectl, namespace, "pods", labels)
+    for pod in pods:
+        if reason := crash(pod) or slow_deletion(pod) or added_container(pod, live["spec"]["template"]):
+            return f"The pod {pod['metadata']['name']}", reason
     if pending := [pod for pod in pods if pod["status"]["phase"] == "Pending"]:
         return _pending(kubectl, pending[0])
-    if crashed := next(filter(crash, pods), None):
-        return f"The pod {crashed['metadata']['name']}", crash(crashed)
-    return f"A pod of the StatefulSet {name}", _refusal(kubectl, live) if len(pods) < live["spec"]["replicas"] else ""
+    # A Deployment's pods belong to its newest ReplicaSet.
+    owner = [live, *(_sorted(kubectl, namespace, "replicasets", labels) if kind == "Deployment" else ())][-1]
+    wanted = owner["spec"].get("replicas", owner["status"].get("desiredNumberScheduled", 0))
+    own = [pod for pod in pods if owner["metadata"]["uid"] in str(pod["metadata"].get("ownerReferences"))]
+    if len(own) < wanted and (refusal := _refusal(kubectl, owner)):
+        return f"A pod of the {kind} {name}", refusal
+    if unready := [pod for pod in pods if pod_state(pod) != READY]:
+        state, said = pod_state(unready[0]), _last_line(kubectl, unready[0])
+        hint = " A server also waits for the quorum, and while it is watched." if kind == "StatefulSet" else ""
+        return f"The pod {unready[0]['metadata']['name']}", f"{WAITING}: {state}.{hint} Its last message: {said}"
+    return f"The {kind} {name}", f"{HELD}: {paused}" if (paused := paused_rollout(live)) else ""
+
+
+def _last_line(kubectl: Kubectl, pod: Object) -> str:
+    """Return the last line in the log of a pod's first container; an empty string if it cannot be read."""
+    metadata, container = pod["metadata"], f"--container={pod['spec']['containers'][0]['name']}"
+    said = answer(kubectl.run, "--namespace", metadata["namespace"], "logs", metadata["name"], container, "--tail=1")
+    return "" if isinstance(said, KubectlError) else said.strip()
 
 
 def _pending(kubectl: Kubectl, pod: Object) -> tuple[str, str]:

@@ -14,13 +14,13 @@ from cryptography.x509.oid import NameOID
 from cryptography.x509.verification import VerificationError
 from pulumi_kubernetes.apiextensions import CustomResource
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.engine.mocks import computed, is_mocked
 from consul_cluster.kubernetes.annotations import WAIT_UNTIL_READY
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.settings import PROJECT, CoreSettings
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import LOOPBACK, USAGES, GivenCa, verify
 from consul_cluster.trust.keys import CURVE
 from consul_cluster.trust.subject import common_name, organizational_unit

@@ -14,6 +14,7 @@ import pulumi
 import pulumi_random as random
 import pulumi_tls as tls
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.changes.guard import created_once
 from consul_cluster.changes.record import ACL_SEED, CA_KEY, GOSSIP_KEY
 from consul_cluster.changes.update import Update
@@ -21,7 +22,6 @@ from consul_cluster.engine.mocks import computed
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import CA_KEYS, GOSSIP_KEYS, TOKEN_SETTINGS, generation_name
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, as_pkcs8
 
 CURVE = "P256"

@@ -9,10 +9,10 @@ import pytest
 from cryptography.x509 import load_pem_x509_certificate
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.naming import Naming
 from consul_cluster.trust import cert_manager
 from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.given_ca import GivenCa, given_cas
 from tests.support import graph
 from tests.support.graph import Inputs, Recorder, declare, development, production, stash

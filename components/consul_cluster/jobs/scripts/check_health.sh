@@ -150,7 +150,7 @@ rotate_keys() {
 
 # `wait_until_silent SECONDS MESSAGE COMMAND…`: wait until the command prints nothing; or fail with the end of its output.
 wait_until_silent() {
-    local seconds="$1" message="$2" started deadline udp_due found status
+    local seconds="$1" message="$2" started deadline udp_due found status named=''
     shift 2
     started=$(now) deadline=$((started + seconds)) udp_due=$((started + UDP_PATIENCE))
     while found=$("$@" 2>&1); status=$?; [ "$found" ]; do
@@ -158,6 +158,7 @@ wait_until_silent() {
         # This update has renewed the certificates. After the agents have reloaded them, they get the whole time to recover.
         [ "$1" != problems ] || ! expired "$found" || [ "$(now)" -ge $((started + RELOAD_TIMEOUT)) ] || deadline=$(($(now) + seconds))
         [ "$(now)" -lt "$deadline" ] || fail "$message after $(($(now) - started)) s:" "$(echo "$found" | tail -n 20)"
+        [ "$named" ] || ! say_why "$started" "$message: $found" || named=yes
         # Without UDP, members learn of each other late, and do not report their keys.
         if [ "$(now)" -ge "$udp_due" ]; then
             ! udp_is_closed || fail "$message:" "$(echo "$found" | tail -n 5)"

@@ -23,6 +23,9 @@ LEADER_AGE=75
 # a server away, the server votes again at autopilot's next reconciliation, which is every 10 s (AutopilotInterval).
 RECONCILED=12
 
+# Between two restarts of a rolling update, one server has been healthy for less than this many seconds.
+SETTLED=10
+
 # The exit code with which a command ends `retry`.
 REFUSED=3
 
@@ -105,6 +108,11 @@ restarts_first() {
     *) return 1 ;;
     esac
     [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$(server_count)" ]
+}
+
+# Succeed if autopilot has seen no server come back, and no new leader, for $SETTLED s.
+is_settled() {
+    holds "$(raft_servers 2>/dev/null)" --argjson limit $(($(now) - SETTLED)) "$EPOCH"'all(.[].stableSince; . > "2" and epoch <= $limit)'
 }
 
 # `refuse_servers UNREADY`
@@ -312,7 +320,7 @@ go_on() {
 }
 
 update() {
-    local started time deadline seen found quiet=0 repairs=0
+    local started time deadline seen found quiet=0 repairs=0 named=''
     [ "$STARTS_OVER" = false ] || { echo "The cluster was never healthy. It starts over, with new volumes."; return; }
     started=$(now) deadline=$((started + TIMEOUT))
     while :; do
@@ -324,9 +332,10 @@ update() {
         if [ -z "$found" ]; then quiet=$((quiet + 1)); else quiet=0; fi
         if restarts_first "$found"; then repairs=$((repairs + 1)); else repairs=0; fi
         time=$(now)
-        # In a rolling update, all servers can look healthy for a second between two restarts, so require three looks in a row; but
-        # one is enough if no server has a pod. A look that reached no server says nothing: a new pod's network may need some seconds.
-        if [ "$quiet" = 3 ] || ! echo "$seen" | grep -qv ' none$'; then
+        # In a rolling update, all servers can look healthy for a second between two restarts, so require three looks in a row. One is
+        # enough if the servers are settled, or if none has a pod. A look that reached no server says nothing: a new pod's network may
+        # need some seconds.
+        if [ "$quiet" = 3 ] || ! echo "$seen" | grep -qv ' none$' || { [ -z "$found" ] && use_member "$seen" && is_settled; }; then
             break
         elif [ "$repairs" = 3 ]; then
             printf '%s\n' "The update goes on, because no other server restarts before this one votes:" "$found"
@@ -340,6 +349,7 @@ update() {
         elif [ "$found" ] && [ "$time" -ge "$deadline" ]; then
             refuse_servers "$found"
         fi
+        [ "$named" ] || [ -z "$found" ] || ! say_why "$started" "$found" || named=yes
         wait
     done
     go_on "$seen" "$([ "$repairs" != 3 ] || echo repair)"

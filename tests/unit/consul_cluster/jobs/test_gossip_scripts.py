@@ -9,8 +9,8 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.jobs import SCRIPTS
-from consul_cluster.trust.fingerprint import fingerprint
 from consul_cluster.trust.keys import gossip_key
 from tests.support import fake_keyring
 from tests.support.image import functions_of, image_path, run_in_image

@@ -295,3 +295,17 @@ def test_servers_that_are_to_go_protect_a_cluster_whose_others_are_down(tmp_path
     code, said, calls = preflight(tmp_path, before=5, after=3, voters=[3, 4], leader=9)
     assert (code, calls) == (1, [])
     assert "consul-4 member" in said
+
+
+@pytest.mark.parametrize(("since", "looks"), [("2020-01-01T00:00:00Z", 1), ("2023-11-14T22:13:19Z", 3)])
+def test_servers_that_have_just_become_healthy_get_three_looks(tmp_path, monkeypatch, since, looks):
+    counted = SCRIPT.replace("seen=$(look_at_all)\n", "seen=$(look_at_all); echo look\n")
+    # The fake clock would settle them within two looks.
+    monkeypatch.setattr(fake_preflight, "SCRIPT", counted.replace("SETTLED=10", "SETTLED=100"))
+    code, said, _ = preflight(tmp_path, started=since)
+    assert (code, said.splitlines().count("look")) == (0, looks)
+
+
+def test_a_long_wait_prints_its_cause_once(tmp_path, monkeypatch):
+    monkeypatch.setattr(fake_preflight, "SCRIPT", f"TIMEOUT=50\n{SCRIPT}")
+    assert preflight(tmp_path, dead=[1])[1].count("Waiting: consul-1 is not a healthy voter") == 1

@@ -1,0 +1,83 @@
+"""Properties of the decision, for any mix of what others have done and of what could not be read."""
+
+import copy
+
+import pulumi
+from hypothesis import given, settings
+from hypothesis import strategies as st
+
+from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.checks.plan import decide
+from consul_cluster.contribution import Question
+from tests.support.graph import development
+from tests.support.live_objects import addresses, claim, servers, service, volume
+from tests.support.plans import facts_of, healthy_state
+
+seeded = settings(derandomize=True, database=None, deadline=None, max_examples=60)
+STATE = healthy_state(development())
+ordinals = st.sets(st.integers(0, 4))
+
+RESTARTING = [{"log_level": "debug"}, {"server_resources": {"requests": {"cpu": "1"}}}]
+HARMLESS = [{}, {"client_replicas": 5}, {"service_tokens": ("web",)}]
+
+
+def live(claims=(), volumes=(), moved=()):
+    """Return the objects of three servers and two removed ones. The arguments are the ordinals with a fault."""
+    objects = [servers(), addresses("consul-addresses", {f"consul-{each}": f"10.0.0.{each}" for each in range(3)})]
+    for each in range(5):
+        objects += [claim(each, each in claims), volume(each, deleted=each in volumes)]
+        objects += [service(f"consul-{each}", f"10.0.{int(each in moved)}.{each}")]
+    return objects
+
+
+def outcome(declared, **facts):
+    """Return the plan, or the refusal."""
+    try:
+        return decide(declared, facts_of(declared, STATE, **facts))
+    except pulumi.RunError as error:
+        return str(error)
+
+
+@seeded
+@given(ordinals, ordinals, st.sampled_from(RESTARTING + HARMLESS), st.booleans())
+def test_deleted_storage_is_always_named_and_refuses_only_a_restart(claims, volumes, change, degraded):
+    decided = outcome(development(**change, allow_degraded=degraded), objects=live(claims, volumes), is_here=True)
+    affected = {each for each in claims | volumes if each < 3}
+    assert isinstance(decided, str) is bool(affected and change in RESTARTING and not degraded)
+    said = decided if isinstance(decided, str) else "\n".join(decided.warnings)
+    assert {each for each in range(5) if f"consul-{each}" in said} == affected
+
+
+@seeded
+@given(ordinals, st.sampled_from(RESTARTING + HARMLESS))
+def test_only_other_addresses_run_the_check_again(moved, change):
+    plan = outcome(development(**change), objects=live(moved=moved))
+    assert {move.agent for move in plan.moves} == {f"consul-{each}" for each in moved if each < 3}
+    assert plan.update.interruptions == bool(plan.moves)
+
+
+@seeded
+@given(st.sets(st.sampled_from(["nodes", "APIs", "volumes"])), st.sampled_from(RESTARTING + HARMLESS), st.data())
+def test_what_is_unknown_refuses_nothing_and_is_named_in_one_line(subjects, change, data):
+    answers = {Question(subject, print): KubectlError("forbidden") for subject in subjects}
+    known = data.draw(st.lists(st.sampled_from(live()), unique_by=id))
+    plan = outcome(development(**change), objects=known, answers=answers)
+    assert plan.update == outcome(development(**change), objects=live(), is_here=True).update
+    assert (plan.warnings, len(plan.notes)) == ([], bool(subjects))
+    assert all(subject in plan.notes[0] for subject in subjects)
+
+
+@seeded
+@given(ordinals, st.sampled_from(RESTARTING + HARMLESS), st.booleans())
+def test_another_kubernetes_is_refused_whatever_the_settings_say(claims, change, degraded):
+    refusal = outcome(development(**change, allow_degraded=degraded), objects=live(claims), is_here=False)
+    assert "This Kubernetes has none of the objects" in refusal
+
+
+@seeded
+@given(ordinals, ordinals, st.randoms(use_true_random=False))
+def test_the_decision_changes_no_fact_and_ignores_their_order(claims, moved, random):
+    objects = live(claims, moved=moved)
+    shuffled, before = random.sample(objects, len(objects)), copy.deepcopy(objects)
+    assert outcome(development(), objects=objects) == outcome(development(), objects=shuffled)
+    assert objects == before

@@ -1,0 +1,54 @@
+"""Why a rollout or a Job waits, when somebody else is the cause."""
+
+import pytest
+
+from consul_cluster.kubernetes.pod_state import added_container, crash_remedy, paused_rollout, slow_deletion
+from tests.support.live_objects import named
+
+TEMPLATE = {"spec": {"containers": [{"name": "own"}]}}
+RUNS, ENDED, WAITS = {"running": {}}, {"terminated": {}}, {"waiting": {"reason": "PodInitializing"}}
+
+
+def status(name, state, ready=False):
+    return {"name": name, "state": state, "ready": ready}
+
+
+@pytest.mark.parametrize(
+    ("restart", "phase", "starters", "containers", "said"),
+    [
+        ("Never", "Running", [], [status("own", ENDED), status("proxy", RUNS, True)], "keeps running"),
+        ("Never", "Running", [], [status("own", RUNS), status("proxy", RUNS)], ""),
+        ("Never", "Running", [status("proxy", RUNS)], [status("own", ENDED)], ""),
+        ("Never", "Pending", [status("proxy", RUNS)], [status("own", WAITS)], "is not ready"),
+        ("Always", "Running", [], [status("own", RUNS, True), status("proxy", RUNS)], "is not ready"),
+        ("Always", "Running", [status("proxy", RUNS)], [status("own", RUNS, True)], "is not ready"),
+        ("Always", "Running", [status("proxy", ENDED, True)], [status("own", RUNS)], ""),
+        ("Always", "Pending", [], [status("own", WAITS), status("proxy", WAITS)], ""),
+    ],
+)
+def test_an_added_container_is_named_only_if_it_holds_the_pod_up(restart, phase, starters, containers, said):
+    statuses = {"phase": phase, "initContainerStatuses": starters, "containerStatuses": containers}
+    found = added_container(named("Pod", "a", spec={"restartPolicy": restart}, status=statuses), TEMPLATE)
+    assert (f"proxy, which {said}" in found, bool(found)) == (bool(said), bool(said))
+
+
+def test_a_slow_deletion_is_named_if_others_cause_it():
+    pod = named("Pod", "a", True, spec={"nodeName": "n"}, status={})
+    assert slow_deletion(pod) == ""
+    assert "node n does not answer" in slow_deletion(pod | {"status": {"conditions": [{"reason": "NodeNotReady"}]}})
+    pod["metadata"]["finalizers"] = ["example.com/hold"]
+    assert "finalizer example.com/hold" in slow_deletion(pod)
+
+
+@pytest.mark.parametrize(
+    ("strategy", "said"),
+    [({"type": "OnDelete"}, "OnDelete"), ({"rollingUpdate": {"partition": 2}}, "the partition 2"), ({}, "")],
+)
+def test_a_paused_rollout(strategy, said):
+    found = paused_rollout(named("StatefulSet", "consul", spec={"updateStrategy": strategy}))
+    assert (f"has set {said} in" in found, bool(found)) == (bool(said), bool(said))
+
+
+def test_a_full_disk_is_no_damage():
+    assert "consul-cluster repair" in crash_remedy("Failed to start Raft: invalid database")
+    assert "consul-cluster repair" not in crash_remedy("Failed to start Raft: no space left on device")
