@@ -73,10 +73,7 @@ def test_servers_that_differ_from_the_state_need_another_check(
         spec["template"]["spec"]["terminationGracePeriodSeconds"] = 1
 
     with servers_in_state(stack, tmp_path, monkeypatch, old_template):
-        printed = " ".join(stack.preview("--refresh=false", check=False).split())
-        _, _, command = printed.partition("run the check again: pulumi up --replace '")
-        assert command.partition("'")[0].endswith("Job::consul-preflight")
-        stack.preview("--refresh=false", "--replace", command.partition("'")[0])
+        assert "the update runs the pre-flight check again" in stack.preview("--refresh=false")
 
 
 def test_no_secret_is_in_the_state_or_a_preview(stack: Stack) -> None:

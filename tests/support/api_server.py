@@ -1,5 +1,6 @@
 """A real API server of Kubernetes on the loopback, without nodes and controllers."""
 
+import json
 import shutil
 import ssl
 import subprocess
@@ -42,6 +43,18 @@ class ApiServer:
             "--service-account-issuer=https://localhost",
         )
         wait_for("the API server", self._is_ready, 180)
+
+    @property
+    def kubeconfig(self):
+        cluster = {"server": f"https://127.0.0.1:{self.port}", "certificate-authority": str(self.ca_file)}
+        config = {
+            "clusters": [{"name": "own", "cluster": cluster}],
+            "users": [{"name": "own", "user": {"token": API_TOKEN}}],
+            "contexts": [{"name": "own", "context": {"cluster": "own", "user": "own"}}],
+            "current-context": "own",
+        }
+        (self.folder / "kubeconfig").write_text(json.dumps(config))
+        return self.folder / "kubeconfig"
 
     def stop(self):
         self._running.close()

@@ -1,0 +1,1 @@
+"""What people, platforms and backup tools do to a running cluster."""

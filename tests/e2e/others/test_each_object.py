@@ -1,0 +1,166 @@
+"""Each object of a stack is deleted, changed by hand, and changed by admission. The cases come from its state."""
+
+import base64
+import json
+
+import pytest
+
+from tests.support.consul import Consul, wait_for
+from tests.support.others import mutating, patch, problems, wait_without_problems
+from tests.support.settings import E2E_DEVELOPMENT
+from tests.support.stack import Stack
+
+SETTINGS = E2E_DEVELOPMENT | {"namespace": "objects", "storageNodes": ["node-1"], "serverReplicas": 1}
+SETTINGS |= {"clientReplicas": 1, "clientNamespaces": []}
+
+# test_servers.py deletes a claim and a volume, and test_namespaces.py the namespace.
+WITH_DATA = ("Namespace", "PersistentVolume", "PersistentVolumeClaim")
+
+OTHER_LABEL = {"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}
+BY_HAND = {
+    "Ingress": {"spec": {"rules": [{"host": "other.localhost"}]}},
+    "NetworkPolicy": {"spec": {"podSelector": {"matchLabels": {"no": "pod"}}}},
+    "PodDisruptionBudget": {"spec": {"selector": {"matchLabels": {"no": "pod"}}}},
+    "Service": {"spec": {"selector": {"no": "pod"}}},
+    "ServiceAccount": {"automountServiceAccountToken": True},
+    "StatefulSet": {"spec": {"template": {"spec": {"terminationGracePeriodSeconds": 31}}}},
+}
+
+
+@pytest.fixture(scope="module")
+def stack(cluster, tmp_path_factory):
+    stack = Stack(tmp_path_factory.mktemp("objects"), kubeconfig=cluster.kubeconfig)
+    stack.configure(SETTINGS)
+    stack.up()
+    return stack
+
+
+@pytest.fixture(scope="module")
+def consul(stack):
+    consul = Consul(stack.kubeconfig, SETTINGS["namespace"], stack.outputs()["managementToken"])
+    consul.consul("kv", "put", "kept", "value")
+    return consul
+
+
+@pytest.fixture(autouse=True)
+def _repaired(stack, consul):
+    yield
+    wait_for("the data", lambda: consul.consul("kv", "get", "kept") == "value\n")
+    wait_without_problems(stack)
+
+
+def objects(stack):
+    """Return the objects in the state by `Kind name`. This is quicker than an export."""
+    resources = json.loads(stack.state.read_text())["checkpoint"]["latest"]["resources"]
+    own = (each for each in resources if each["type"].startswith("kubernetes:") and not each["type"].endswith("Patch"))
+    return {f"{each['outputs']['kind']} {each['urn'].rpartition('::')[2]}": each["outputs"] for each in own}
+
+
+def kinds(stack):
+    return sorted({each["kind"] for each in objects(stack).values()})
+
+
+def reference(subject):
+    return f"{subject['kind']}/{subject['metadata']['name']}"
+
+
+def contents(consul, subject):
+    live = json.loads(consul.kubectl("get", reference(subject), "--output=json"))
+    kept = {key: value for key, value in live.items() if key not in ("metadata", "status")}
+    return kept | {"labels": live["metadata"]["labels"]}
+
+
+@pytest.mark.timeout(2700)
+def test_each_deleted_object_is_named_and_restored(stack, consul, subtests):
+    names = sorted(name for name, subject in objects(stack).items() if subject["kind"] not in WITH_DATA)
+    assert len(names) > 30
+    for name in names:
+        with subtests.test(name):
+            subject, servers = objects(stack)[name], consul.uids("server")
+            consul.kubectl("delete", reference(subject))
+            found = problems(stack)
+            stack.up()
+            # Platforms delete finished Jobs, and nothing needs them.
+            missing = f"The {subject['kind']} {subject['metadata']['name']} is missing: run pulumi up"
+            assert (missing in found) is (subject["kind"] != "Job")
+            assert found.count(" is missing") <= 1
+            consul.kubectl("get", reference(objects(stack)[name]))
+            assert name in ("StatefulSet consul", "ConfigMap consul") or consul.uids("server") == servers
+
+
+def edit_of(subject):
+    if subject["kind"] in ("ConfigMap", "Secret") and not subject.get("immutable"):
+        text = json.dumps({"advertise_addr": "192.0.2.1"})
+        value = base64.b64encode(text.encode()).decode() if subject["kind"] == "Secret" else text
+        return {"data": dict.fromkeys(subject["data"], value)}
+    return BY_HAND.get(subject["kind"], OTHER_LABEL)
+
+
+@pytest.mark.timeout(1800)
+def test_objects_that_are_changed_by_hand_are_named_and_restored(stack, consul, subtests):
+    for kind in kinds(stack):
+        # Kubernetes lets nobody change what a Job does.
+        if kind != "Job":
+            with subtests.test(kind):
+                check_edits(stack, consul, kind)
+
+
+def check_edits(stack, consul, kind):
+    subjects = {name: each for name, each in objects(stack).items() if each["kind"] == kind}
+    before, servers = {name: contents(consul, each) for name, each in subjects.items()}, consul.uids("server")
+    for name, subject in subjects.items():
+        patch(consul, reference(subject), edit_of(before[name]))
+    found = problems(stack)
+    assert [
+        name for name, each in subjects.items() if f"{kind} {each['metadata']['name']} was changed by" not in found
+    ] == []
+    stack.up()
+    restored = objects(stack)
+    # The comparison would print the Secrets.
+    assert [name for name in subjects if contents(consul, restored[name]) != before[name]] == []
+    assert kind == "StatefulSet" or consul.uids("server") == servers
+
+
+def test_the_advised_command_takes_fields_back_from_another_program(stack, consul, monkeypatch):
+    patch(consul, "service/consul-dns", BY_HAND["Service"], "--field-manager=dashboard")
+    assert "consul-dns was changed by dashboard, in spec.selector: run PULUMI_K8S_ENABLE_PATCH_FORCE=true" in problems(
+        stack
+    )
+    monkeypatch.setitem(stack.environment, "PULUMI_K8S_ENABLE_PATCH_FORCE", "true")
+    stack.up()
+
+
+@pytest.mark.parametrize("secrets", [["consul"], ["consul", "consul-client"], ["consul-gossip", "consul-agent-acl"]])
+def test_deleted_secrets_come_back_after_a_refresh(stack, consul, secrets):
+    before = [consul.secret(name) for name in secrets]
+    consul.kubectl("delete", "secrets", *secrets)
+    stack.pulumi("refresh", "--yes", "--skip-preview")
+    found = problems(stack)
+    assert f"The Secret {secrets[0]} is missing" in found
+    assert "pulumi refresh has found" in found
+    stack.pulumi("up", "--yes")
+    assert [name for name, files in zip(secrets, before, strict=True) if consul.secret(name) != files] == []
+
+
+def test_updates_work_while_admission_changes_every_object(stack, consul):
+    resources = [f"{kind.lower()}s".replace("ys", "ies").replace("sss", "sses") for kind in kinds(stack)]
+    patches = """[JSONPatch{op: "add", path: "/metadata/labels/app.kubernetes.io~1name", value: "rewritten"}]
+        + (object.kind in ["StatefulSet", "Job"]
+            ? [JSONPatch{op: "add", path: "/spec/template/spec/containers/0/resources/requests/cpu", value: "250m"}]
+            : [])"""
+    # A Secret's patch has no labels, and Kubernetes would refuse another template for a Job that exists.
+    condition = 'has(object.metadata.labels) && (object.kind != "Job" || request.operation == "CREATE")'
+    with mutating(consul, resources, condition, patches):
+        touch = ("annotate", "--overwrite", "--output=json", "statefulset/consul", "example.com/touched=1")
+        wait_for("the policy", lambda: "rewritten" in consul.kubectl(*touch, "--dry-run=server"))
+        namespaced = [each for each in objects(stack).values() if "namespace" in each["metadata"]]
+        consul.kubectl("annotate", *map(reference, namespaced), "example.com/touched=1")
+        stack.up()
+        agents = consul.uids()
+        for _ in range(2):
+            assert (
+                "differs from its declaration in spec.template.spec.containers[0].resources.requests.cpu" in stack.up()
+            )
+        assert consul.uids() == agents
+    stack.up()
+    stack.preview("--expect-no-changes")
