@@ -1,4 +1,4 @@
-"""Compare `pulumi up` of a new cluster with `kubectl apply`, and time a rolling update and `destroy`."""
+"""Compare `pulumi up` of a new cluster and a rolling update with kubectl, and time `destroy`."""
 
 import json
 import re
@@ -12,6 +12,7 @@ from typing import Any
 
 from rich.console import Console
 
+from consul_cluster.agents.stateful_sets import PRODUCTION_WATCH_SECONDS
 from tests.support.consul import Consul, wait_for
 from tests.support.manifests import deployed
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
@@ -19,6 +20,7 @@ from tests.support.stack import Stack
 from tools.bench.figures import Figure, seconds
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
+_SERVERS = 3
 _AGENTS = 6
 
 
@@ -41,7 +43,14 @@ def _measure(
     up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
-    rolled = Figure(f"{name}: rolling update", aim="≤ 37 s")
+    # Each restart in production includes the watch of every server, also one by kubectl.
+    watch = Figure(f"{name}: the watch of three servers")
+    watched = _SERVERS * PRODUCTION_WATCH_SECONDS if name == "prod" else 0
+    rolled = Figure(
+        f"{name}: rolling update{', without the watch' * bool(watched)}",
+        "kubectl rollout restart of both StatefulSets",
+        "" if watched else "≤ 1.3",
+    )
     destroy = Figure(f"{name}: destroy", aim="≤ 21 s" if name == "prod" else "≤ 27 s")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
     calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
@@ -56,7 +65,9 @@ def _measure(
         again.other.append(seconds(stack.preview))
         manifest = manifests(stack)
         objects.samples.append(len(manifest["items"]))
-        rolled.samples.append(_rolling_update(stack))
+        rolled.samples.append(_rolling_update(stack) - watched)
+        rolled.other.append(seconds(lambda: _restart_with_kubectl(consul)) - watched)
+        watch.samples.append(watched)
         destroy.samples.append(_destroy(stack, consul))
 
         console.print(f"{name}: kubectl apply {number + 1} of {rounds}")
@@ -67,13 +78,20 @@ def _measure(
         alive.other += six_alive
         calls.other.append(api_calls(consul) - before)
         consul.kubectl("delete", "--filename", "-", "--wait", stdin=json.dumps(manifest), timeout=180)
-    return [up, alive, again, rolled, destroy, objects, calls]
+    return [up, alive, again, rolled, *([watch] if watched else []), destroy, objects, calls]
 
 
 def _rolling_update(stack: Stack) -> float:
     """Return the seconds of an update that restarts every agent."""
     with stack.configured(stack.settings | {"logLevel": "warn"}):
         return seconds(stack.up)
+
+
+def _restart_with_kubectl(consul: Consul) -> None:
+    """Restart the servers and then the clients, in the order of an update."""
+    for name in ("consul", "consul-client"):
+        consul.kubectl("rollout", "restart", "statefulset", name)
+        consul.kubectl("rollout", "status", "statefulset", name, timeout=600)
 
 
 def _destroy(stack: Stack, consul: Consul) -> float:
