@@ -162,7 +162,7 @@ def check_servers(plan: Plan, base: Foundation, others: Sequence[Job], failure: 
     steps.done(*others)
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
-    guard = ServersGuard(cluster, volumes, plan.moves, base.opts)
+    guard = ServersGuard(plan, volumes, base.opts)
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
     guard.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(guard.preflight.job)

@@ -44,7 +44,7 @@ def _measure(
     alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
     # Each restart in production includes the watch of every server, also one by kubectl.
-    watch = Figure(f"{name}: the watch of three servers")
+    watch = Figure(f"{name}: the watch of three servers, a constant")
     watched = _SERVERS * PRODUCTION_WATCH_SECONDS if name == "prod" else 0
     rolled = Figure(
         f"{name}: rolling update{', without the watch' * bool(watched)}",

@@ -9,7 +9,7 @@ from consul_cluster.agents.pod_template import Role, max_unavailable, pod_templa
 from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.engine.hooks import hooked
 from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.kubernetes.pending_pod import watch_rollout
+from consul_cluster.kubernetes.wait_reasons import watch_rollout
 
 # The number of nodes is unknown here. One at a time, about 100 clients restart in this time.
 DAEMON_SET_MINUTES = 60

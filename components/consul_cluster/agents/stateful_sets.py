@@ -33,9 +33,9 @@ from consul_cluster.engine.output_values import UNKNOWN
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import waivers
-from consul_cluster.kubernetes.pending_pod import watch_rollout
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.scripts import shell, with_library
+from consul_cluster.kubernetes.wait_reasons import watch_rollout
 from consul_cluster.settings import CoreSettings
 from consul_cluster.storage import Storage
 

@@ -9,6 +9,7 @@ from consul_cluster.engine.stack import State
 
 STASH_TYPE = "pulumi:index:Stash"
 CONFIG_MAP_TYPE = "kubernetes:core/v1:ConfigMap"
+SECRET_TYPE = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
 
 OUTPUTS_TYPE = f"{COMPONENT_TYPE}Outputs"
 """The type of the child that has a copy of the component's outputs."""

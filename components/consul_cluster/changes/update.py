@@ -18,15 +18,13 @@ from consul_cluster.changes.record import (
     server_settings,
 )
 from consul_cluster.changes.refusals import Running, refusals
-from consul_cluster.changes.stack_state import advertised, objects_in, outputs_of, qualified_type
+from consul_cluster.changes.stack_state import SECRET_TYPE, advertised, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.stack import State
 from consul_cluster.settings import PROJECT, CoreSettings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS
 
 ADOPTS = "CONSUL_CLUSTER_ADOPTS"
 """The environment variable that `consul-cluster adopt` sets: the cluster runs, although the state does not have it."""
-
-_SECRET = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
 
 
 @dataclass(frozen=True)
@@ -172,8 +170,8 @@ def update_of(
         running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
         has_namespace=has_namespace,
-        filled_secrets=any(any(objects_in(state, f"{_SECRET}Patch", each, namespace)) for each in secrets),
-        secrets=frozenset(each for each in secrets if any(objects_in(state, _SECRET, each, namespace))),
+        filled_secrets=any(any(objects_in(state, f"{SECRET_TYPE}Patch", each, namespace)) for each in secrets),
+        secrets=frozenset(each for each in secrets if any(objects_in(state, SECRET_TYPE, each, namespace))),
         adopts=adopts,
     )
 

@@ -41,6 +41,8 @@ class Plan:
     given_cas: Mapping[int, GivenCa]
     last_outputs: Mapping[str, Any]
     moves: Sequence[Move]
+    depends: bool
+    """Whether the component depends on other resources, which may change Kubernetes before it."""
     warnings: Sequence[str]
     notes: Sequence[str]
 
@@ -77,11 +79,10 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     ]
     unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
     notes = (facts.connected and not_checked(unanswered), not declared.names_storage and described_storage(settings))
+    said = [note for note in notes if note]
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
-    return Plan(
-        naming, settings, update, facts.added, given, outputs, moves, warnings, [note for note in notes if note]
-    )
+    return Plan(naming, settings, update, facts.added, given, outputs, moves, depends, warnings, said)
 
 
 def _check_declaration(settings: CoreSettings, facts: Facts) -> None:

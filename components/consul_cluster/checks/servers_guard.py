@@ -3,6 +3,7 @@
 import asyncio
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, cast
 
 import pulumi
@@ -15,6 +16,7 @@ from consul_cluster.changes.guard import RefusedError, raise_all
 from consul_cluster.changes.live_refusals import FOREIGN_ROLLOUT, LEFT_OUT, blocked, deleted, released, unchecked
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
+from consul_cluster.checks.plan import Plan
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import hook_value, value_of
 from consul_cluster.engine.provider_config import kubectl_of
@@ -22,14 +24,16 @@ from consul_cluster.engine.stack import is_connected
 from consul_cluster.jobs.preflight import Preflight
 from consul_cluster.jobs.repeated_job import run_again
 from consul_cluster.jobs.script_job import JOB_MINUTES, run_of
-from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.kubernetes.pending_pod import watching_job
 from consul_cluster.kubernetes.pod_state import paused_rollout
+from consul_cluster.kubernetes.wait_reasons import watching_job
 from consul_cluster.live.addresses import correct_addresses
-from consul_cluster.live.findings import Finding, Move
+from consul_cluster.live.findings import Finding
 from consul_cluster.live.obstacles import obstacles, read_surroundings
 
 _NAMED_FIELDS = 3
+
+# For one call of kubectl, which may delete the pods of a hundred clients.
+_REPAIR_SECONDS = 60
 
 
 class ServersGuard:
@@ -38,15 +42,13 @@ class ServersGuard:
     preflight: Preflight
     """The pre-flight check. It needs the options of `check`, so it comes later."""
 
-    def __init__(
-        self, cluster: Cluster, volumes: Sequence[PersistentVolume], moves: Sequence[Move], opts: pulumi.ResourceOptions
-    ) -> None:
+    def __init__(self, plan: Plan, volumes: Sequence[PersistentVolume], opts: pulumi.ResourceOptions) -> None:
         """Prepare the hooks. `volumes` are those of the servers."""
-        self._cluster, self._volumes, self._moves, self._opts = cluster, volumes, moves, opts
+        self._plan, self._volumes, self._opts = plan, volumes, opts
         self._checked = False
         # The event loop keeps only weak references to tasks.
         self._tasks: list[asyncio.Task[None]] = []
-        name = cluster.naming.name
+        name = plan.naming.name
         self._before_check = resource_hook(f"{name}-preflight", self._begin_check, previews=True)
         self._with_volumes = resource_hook(f"{name}-volumes", self._refuse_released, previews=True)
         self._not_deleted = resource_hook(f"{name}-deleted", _refuse_deleted, previews=True)
@@ -74,10 +76,15 @@ class ServersGuard:
     async def _begin_check(self, _args: pulumi.ResourceHookArgs) -> None:
         """Note that the check runs. It could not pass while agents advertise wrong addresses."""
         self._checked = True
-        if self._moves and not pulumi.runtime.is_dry_run():
-            kubectl = await kubectl_of(self._opts)
-            if restarted := await asyncio.to_thread(correct_addresses, kubectl, self._cluster.naming, self._moves):
-                pulumi.info(f"Restarted the agents that advertised an old address: {', '.join(restarted)}")
+        if not self._plan.moves or pulumi.runtime.is_dry_run():
+            return
+        try:
+            kubectl = replace(await kubectl_of(self._opts), seconds=_REPAIR_SECONDS)
+            restarted = await asyncio.to_thread(correct_addresses, kubectl, self._plan.naming, self._plan.moves)
+        except KubectlError as error:
+            raise RefusedError(f"Cannot correct the agents' addresses: {error}. Then run pulumi up again") from None
+        if restarted:
+            pulumi.info(f"Restarted the agents that advertised an old address: {', '.join(restarted)}")
 
     async def _require_check(self, args: pulumi.ResourceHookArgs) -> None:
         """Run the pre-flight check, unless Pulumi has run it in this update."""
@@ -87,7 +94,7 @@ class ServersGuard:
             raise RefusedError(LEFT_OUT)
         pulumi.info("The servers differ from their declaration, so the update runs the pre-flight check again")
         if not pulumi.runtime.is_dry_run():
-            naming, job = self._cluster.naming, await value_of(run_of(self.preflight.job))
+            naming, job = self._plan.naming, await value_of(run_of(self.preflight.job))
             metadata = {"namespace": naming.namespace, "labels": naming.workload_labels(naming.preflight)}
             try:
                 with watching_job(metadata, JOB_MINUTES, self._opts):
@@ -117,27 +124,31 @@ class ServersGuard:
         edited = was_edited(live)
         if edited and not fields and not self._checked and _is_rolling(live):
             raise RefusedError(FOREIGN_ROLLOUT)
-        if (fields or edited) and self._cluster.update.healthy:
+        if (fields or edited) and self._plan.update.healthy:
             await self._refuse_obstacles({**new, "metadata": live["metadata"]}, live)
         if fields or edited or wanted["serverReplicas"] < running["serverReplicas"]:
             await self._require_check(args)
 
     async def _refuse_obstacles(self, new: Object, live: Object) -> None:
+        # The update itself removes a strategy that kubectl has set.
         paused = "" if was_edited(live, "f:updateStrategy") else paused_rollout(live)
         found = [Finding(paused)] if paused else []
         try:
-            around = await asyncio.to_thread(read_surroundings, await kubectl_of(self._opts), new)
+            around = await asyncio.to_thread(read_surroundings, await kubectl_of(self._opts), new, live)
             found, unanswered = [*found, *obstacles(new, around)], around.unchecked
         except KubectlError as error:
             unanswered = f"Not checked: whether the servers' new pods can start. The reason: {error}"
         if unanswered and is_connected():
             pulumi.info(unanswered)
-        settings = self._cluster.settings
+        settings = self._plan.settings
         if pulumi.runtime.is_dry_run():
-            # The update creates the stack's own objects first, and other resources may create the user's.
+            # The update creates the stack's own objects first. Other resources may create the user's, and those on
+            # which the component depends may remove any obstacle.
             users = {name for each in settings.extra_volumes for name in (each.secret, each.config_map)}
             found = [
-                each._replace(certain=False) if each.missing else each for each in found if each.missing in {"", *users}
+                each._replace(certain=each.certain and not each.missing and not self._plan.depends)
+                for each in found
+                if not each.missing or each.missing in users
             ]
         refused = [each.text for each in found if each.certain and not settings.allow_degraded]
         for finding in found:
@@ -151,7 +162,7 @@ class ServersGuard:
             before, after = await hook_value(args.old_inputs, "spec"), await hook_value(args.new_inputs, "spec")
             metadata = await hook_value(args.old_outputs, "metadata")
             generation = metadata["generation"] + (before["template"] != after["template"])
-            watch = watch_seconds(self._cluster.settings) if args.name == self._cluster.naming.name else 0
+            watch = watch_seconds(self._plan.settings) if args.name == self._plan.naming.name else 0
             # The update starts when the hook has returned.
             self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts, watch)))
 

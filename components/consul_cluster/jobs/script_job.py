@@ -20,8 +20,8 @@ from consul_cluster.consul.agent_config import CA_CERTIFICATE, HTTPS_PORT, TLS_D
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
 from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pending_pod import watch_job
 from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, pod_spec, requirements, variables
+from consul_cluster.kubernetes.wait_reasons import watch_job
 from consul_cluster.settings import Resources
 
 # How long a Job may take: 5 minutes until its pod runs, on a new node with an image to pull, and 2 for the script.

@@ -10,7 +10,7 @@ from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.engine.hooks import hooked
 from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
-from consul_cluster.kubernetes.pending_pod import watch_rollout
+from consul_cluster.kubernetes.wait_reasons import watch_rollout
 
 # Pulumi's default.
 _WAIT_MINUTES = 10

@@ -15,6 +15,7 @@ from consul_cluster.basics.identity import PROJECT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.guard import RefusedError
 from consul_cluster.changes.live_refusals import REPLACED_PROVIDER, lost_state, missing_namespace, used_namespace
+from consul_cluster.changes.stack_state import SECRET_TYPE
 from consul_cluster.changes.update import Update
 from consul_cluster.consul.agent_config import GOSSIP_KEY
 from consul_cluster.engine.existence import NoAnswerError, exists
@@ -33,7 +34,6 @@ _POD_SECURITY = {f"pod-security.kubernetes.io/{mode}": "restricted" for mode in 
 _OWNER = f"{PROJECT}/owner"
 
 _NAMESPACE = "kubernetes:core/v1:Namespace"
-_SECRET = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
 
 _Data = Mapping[str, str] | None
 
@@ -64,7 +64,7 @@ def refuse_takeover(
 
 
 def _data(namespace: str, secret: str, component: pulumi.Resource, opts: pulumi.ResourceOptions) -> _Data:
-    if not result_of(exists(_SECRET, f"{namespace}/{secret}", opts)):
+    if not result_of(exists(SECRET_TYPE, f"{namespace}/{secret}", opts)):
         return None
     # The state keeps what is read, and `kubectl apply` copies the data into an annotation.
     hidden = pulumi.ResourceOptions(parent=component, additional_secret_outputs=["metadata"])
@@ -93,7 +93,7 @@ def not_replaced(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Resou
     async def refuse(args: pulumi.ResourceHookArgs) -> None:
         with suppress(NoAnswerError):
             if args.name in cluster.update.secrets and await exists(
-                _SECRET, f"{cluster.naming.namespace}/{args.name}", opts
+                SECRET_TYPE, f"{cluster.naming.namespace}/{args.name}", opts
             ):
                 raise RefusedError(REPLACED_PROVIDER)
 

@@ -17,8 +17,8 @@ CRASH = "Crash"
 HELD = "Held"
 """The first word of a reason that somebody else has caused."""
 
-# What Consul says if it cannot read its Raft log, its snapshots or its ID.
-_DAMAGED = re.compile("Failed to start Raft|failed to get log|setup node ID", re.IGNORECASE)
+# What Consul says if it cannot read its Raft log or its snapshots.
+_DAMAGED = re.compile("Failed to start Raft|failed to get log", re.IGNORECASE)
 
 # Why the container of a new pod waits if nothing is wrong.
 _STARTING = ("ContainerCreating", "PodInitializing")
@@ -69,7 +69,7 @@ def crash(pod: Mapping[str, Any]) -> str:
     return ""
 
 
-def crash_remedy(how: str, stack: str = "STACK", pod: str = "SERVER") -> str:
+def crash_remedy(how: str, stack: str, pod: str) -> str:
     """Return what to do about what `crash` has returned."""
     if _DAMAGED.search(how) and "no space left" not in how:
         return f"Its data may be damaged. If the other servers work, run consul-cluster repair {stack} {pod}"

@@ -36,8 +36,10 @@ def correct_addresses(kubectl: Kubectl, naming: Naming, moves: Sequence[Move]) -
         files = {f"{move.agent}.json": _file(naming, move) for move in moves if move.config_map == name}
         patch = json.dumps({"data": files})
         kubectl.run("--namespace", namespace, "patch", "configmap", name, "--type=merge", f"--patch={patch}")
-    if wrong:
-        kubectl.run("--namespace", namespace, "delete", "pods", *wrong, "--wait=false", "--ignore-not-found")
+    delete = ("--namespace", namespace, "delete", "pods", *wrong, "--wait=false", "--ignore-not-found")
+    # The next update would find the right addresses, and delete no pod.
+    if wrong and isinstance(error := answer(kubectl.run, *delete), KubectlError):
+        raise KubectlError(f"{error}. First run kubectl {' '.join(delete)}")
     return wrong
 
 

@@ -70,17 +70,23 @@ def deleted_storage(servers: Object, objects: Sequence[Object]) -> Iterator[Find
             yield Finding(text, server=server)
 
 
+def service_addresses(objects: Sequence[Object]) -> dict[str, str]:
+    """Return the address of each Service that has one, by name."""
+    found = {name: each["spec"].get("clusterIP") for name, each in by_name(objects, "Service").items()}
+    return {name: address for name, address in found.items() if address and address != "None"}
+
+
 def moved_agents(naming: Naming, objects: Sequence[Object]) -> list[Move]:
     """Return the agents that are told to advertise an address which their Service does not have."""
-    config_maps, services = by_name(objects, "ConfigMap"), by_name(objects, "Service")
+    config_maps, services = by_name(objects, "ConfigMap"), service_addresses(objects)
     # With load balancers, the servers advertise those.
     names = (naming.client_addresses, *([] if naming.load_balanced_addresses in config_maps else [naming.addresses]))
     listed = {name: addresses_in(config_maps[name]) for name in names if name in config_maps}
     return [
-        Move(agent, name, address, services[agent]["spec"]["clusterIP"])
+        Move(agent, name, address, services[agent])
         for name, addresses in listed.items()
         for agent, address in addresses.items()
-        if agent in services and services[agent]["spec"]["clusterIP"] != address
+        if services.get(agent, address) != address
     ]
 
 
@@ -91,5 +97,5 @@ def described_moves(moves: Sequence[Move]) -> Iterator[str]:
         yield (
             f"The Service {first.agent} has the address {first.address}, but the ConfigMap {first.config_map} tells "
             f"its agent to advertise {first.listed}{more}. This happens after a restore from a backup. pulumi up "
-            "corrects the addresses, and restarts the agents that advertise a wrong one"
+            "--refresh corrects the addresses, and restarts the agents that advertise a wrong one"
         )

@@ -4,8 +4,8 @@ import json
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field
-from typing import Any, NamedTuple, cast
+from dataclasses import dataclass, field, replace
+from typing import Any, NamedTuple
 
 from consul_cluster.basics.identity import selector
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
@@ -16,8 +16,10 @@ from consul_cluster.live.room import exceeded_quotas, grows, without_node
 
 # What admission says about a pod, unlike an API server that is unreachable. The second pattern is about the question.
 _REFUSED = re.compile("forbidden|denied|is invalid|failed calling webhook", re.IGNORECASE)
-_NOT_ASKED = re.compile("cannot create resource|does not support dry run")
+_NOT_ASKED = re.compile("cannot create resource|cannot impersonate|Unable to connect|does not support dry run")
 
+_FULL_QUOTA = "exceeded quota"
+_CONTROLLER = "--as=system:serviceaccount:kube-system:statefulset-controller"
 _RUNNING = "--field-selector=status.phase!=Succeeded,status.phase!=Failed"
 
 
@@ -30,6 +32,18 @@ class Source(NamedTuple):
 
 
 @dataclass(frozen=True)
+class Trial:
+    """The result of a dry run: the new pod with what admission adds, and the refusal, if there is one.
+
+    A refusal is not `certain` if it was only the user's: a policy may let only controllers create pods.
+    """
+
+    pod: Object = field(default_factory=dict[str, Any])
+    refusal: str = ""
+    certain: bool = True
+
+
+@dataclass(frozen=True)
 class Surroundings:
     """What Kubernetes says about the servers' next pods. What it did not say is empty, and named in `unchecked`."""
 
@@ -39,10 +53,7 @@ class Surroundings:
     neighbours: Sequence[Object] = ()
     """The pods of all namespaces. They are read only if a server may not fit where it is."""
     missing: Sequence[Source] = ()
-    admitted: Object = field(default_factory=dict[str, Any])
-    """The pod that a dry run has created."""
-    refusal: str = ""
-    """What the dry run has said instead."""
+    trial: Trial = field(default_factory=Trial)
     unchecked: str = ""
 
 
@@ -53,21 +64,22 @@ def obstacles(servers: Object, around: Surroundings) -> Iterator[Finding]:
         lack = f"has no key {key}" if key else "is missing"
         way = "If the stack declares it, pulumi up --refresh restores it. Otherwise restore it yourself"
         yield Finding(f"The {kind} {name} {lack}, and a server's new pod needs it. {way}", missing=name)
+    refusal = around.trial.refusal
     # The dry run has counted its pod on top of the one that it would replace.
-    if around.refusal and "exceeded quota" not in around.refusal:
-        gone = re.search(r'serviceaccount "(.*?)" not found|no PriorityClass with name (\S+)', around.refusal)
+    if refusal and _FULL_QUOTA not in refusal:
+        gone = re.search(r'(?:serviceaccount "|no PriorityClass with name )([^" ]+)(?:" not| was) found', refusal)
         yield Finding(
-            f"Kubernetes would refuse a server's new pod: {with_remedy(around.refusal.rstrip('.'))}. Change the "
-            "settings so that it accepts the pod, or ask the platform's owner",
-            missing=gone[1] or gone[2] if gone else "",
+            f"Kubernetes {'would' if around.trial.certain else 'may'} refuse a server's new pod: "
+            f"{with_remedy(refusal.rstrip('.'))}. Change the settings so that it accepts the pod, or ask the "
+            "platform's owner",
+            certain=around.trial.certain,
+            missing=gone[1] if gone else "",
         )
-    if not (old_pods := _old_pods(servers, around.objects)):
-        return
-    new = around.admitted or _expected(servers, old_pods[0])
+    old_pods, new = _old_pods(servers, around.objects), around.trial.pod or servers["spec"]["template"]
     quotas = [
         quota
         for name, quota in by_name(around.objects, "ResourceQuota").items()
-        if not quota["spec"].keys() & {"scopes", "scopeSelector"} or f"exceeded quota: {name}," in around.refusal
+        if not quota["spec"].keys() & {"scopes", "scopeSelector"} or f"{_FULL_QUOTA}: {name}," in refusal
     ]
     yield from exceeded_quotas(quotas, old_pods, new)
     if around.nodes:
@@ -87,8 +99,8 @@ def sources(pod: Mapping[str, Any]) -> list[Source]:
     return [*dict.fromkeys(found)]
 
 
-def read_surroundings(kubectl: Kubectl, servers: Object) -> Surroundings:
-    """Ask Kubernetes about the pods of the StatefulSet `servers`, whose template may be a future one."""
+def read_surroundings(kubectl: Kubectl, servers: Object, running: Object) -> Surroundings:
+    """Ask Kubernetes about the pods of the StatefulSet `servers`, which replaces the one that is `running`."""
     namespace, labels = servers["metadata"]["namespace"], selector(servers["spec"]["selector"]["matchLabels"])
     questions: dict[str, Callable[[], Any]] = {
         "the servers' claims": lambda: kubectl.objects(namespace, "pods,persistentvolumeclaims", labels),
@@ -100,15 +112,16 @@ def read_surroundings(kubectl: Kubectl, servers: Object) -> Surroundings:
     with ThreadPoolExecutor(len(questions)) as pool:
         answers: dict[str, Any] = dict(zip(questions, pool.map(answer, questions.values()), strict=True))
     own, quotas, nodes, missing, tried = map(_known, answers.values())
-    admitted, refusal = cast("tuple[Object, str]", tried or ({}, ""))
     volumes = answers["the servers' volumes"] = answer(read_volumes, kubectl, own)
-    old_pods, neighbours = _old_pods(servers, own), list[Object]()
-    new = _expected(servers, old_pods[0]) if old_pods and not admitted else admitted
+    trial, old_pods, neighbours = tried or Trial(), _old_pods(servers, own), list[Object]()
+    if old_pods and not trial.pod:
+        trial = replace(trial, pod=expected_pod(servers, running, old_pods[0]))
+    new = trial.pod
     # The list of all pods may be long.
     if any(grows(old, new) for old in old_pods) or (nodes and any(without_node(old_pods, new, {}, nodes, ()))):
         neighbours = answers["free room on the nodes"] = answer(kubectl.objects, "", "pods", "-A", _RUNNING)
     objects = [*own, *quotas, *_known(volumes)]
-    return Surroundings(objects, nodes, _known(neighbours), missing, admitted, refusal, not_checked(answers))
+    return Surroundings(objects, nodes, _known(neighbours), missing, trial, not_checked(answers))
 
 
 def read_volumes(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:
@@ -129,32 +142,40 @@ def _old_pods(servers: Object, objects: Sequence[Object]) -> list[Object]:
     return [pods[name] for name in reversed(claim_names(servers)) if name in pods]
 
 
-def _expected(servers: Object, old: Object) -> Object:
-    """Return the new pod without a dry run: its template, with what admission has added to the `old` pod. Pure."""
-    spec, containers = servers["spec"]["template"]["spec"], {each["name"]: each for each in old["spec"]["containers"]}
-    for container in spec["containers"]:
-        before, own = (each.get("resources", {}) for each in (containers.get(container["name"], {}), container))
-        resources = {kind: before.get(kind, {}) | own.get(kind, {}) for kind in ("requests", "limits")}
-        containers[container["name"]] = {**container, "resources": resources}
+def expected_pod(servers: Object, running: Object, old: Object) -> Object:
+    """Return the new pod without a dry run: its template, with what admission has added to an `old` pod. Pure."""
+    spec, before = (each["spec"]["template"]["spec"] for each in (servers, running))
+    declared, earlier, had = ({one["name"]: one for one in each["containers"]} for each in (spec, before, old["spec"]))
+
+    def resources(name: str, kind: str) -> dict[str, str]:
+        new, last, actual = (each.get(name, {}).get("resources", {}).get(kind, {}) for each in (declared, earlier, had))
+        return {key: amount for key, amount in actual.items() if key not in last} | new
+
+    containers = [
+        {"name": name, "resources": {kind: resources(name, kind) for kind in ("requests", "limits")}}
+        for name in {*declared, *(had.keys() - earlier.keys())}
+    ]
+    tolerations = [each for each in old["spec"].get("tolerations", ()) if each not in before.get("tolerations", ())]
     added = {key: old["spec"][key] for key in ("initContainers", "priority") if key in old["spec"]}
-    return {"spec": {**added, **spec, "containers": [*containers.values()]}}
+    return {
+        "spec": {**added, **spec, "containers": containers, "tolerations": spec.get("tolerations", []) + tolerations}
+    }
 
 
 def _missing(kubectl: Kubectl, servers: Object) -> list[Source]:
     """Return the sources that do not exist. A key counts only if its object does."""
     needed = sources(servers["spec"]["template"]["spec"])
     names = sorted({f"{each.kind}/{each.name}" for each in needed})
-    found = kubectl.objects(servers["metadata"]["namespace"], *names, "--ignore-not-found")
-    keys = {
-        (each["kind"], each["metadata"]["name"]): {*each.get("data", ()), *each.get("binaryData", ())} for each in found
+    found = {
+        Source(each["kind"], each["metadata"]["name"], key)
+        for each in kubectl.objects(servers["metadata"]["namespace"], *names, "--ignore-not-found")
+        for key in ("", *each.get("data", ()), *each.get("binaryData", ()))
     }
-    return [
-        each for each in needed if (each.key and each.key not in keys[each[:2]] if each[:2] in keys else not each.key)
-    ]
+    return [each for each in needed if each not in found and (not each.key or each._replace(key="") in found)]
 
 
-def _dry_run(kubectl: Kubectl, servers: Object) -> tuple[Object, str]:
-    """Let admission judge a pod like those of the StatefulSet. Return the pod that would exist, or the refusal."""
+def _dry_run(kubectl: Kubectl, servers: Object) -> Trial:
+    """Let admission judge a pod like those of the StatefulSet."""
     metadata, template = servers["metadata"], servers["spec"]["template"]
     owner = {"apiVersion": "apps/v1", "kind": "StatefulSet", "name": metadata["name"], "uid": metadata["uid"]}
     data = {
@@ -171,11 +192,22 @@ def _dry_run(kubectl: Kubectl, servers: Object) -> tuple[Object, str]:
         },
         "spec": {**template["spec"], "volumes": [*template["spec"]["volumes"], data]},
     }
-    create = ("--namespace", metadata["namespace"], "create", "--filename=-", "--dry-run=server", "--validate=false")
+    trial = _create(kubectl, metadata["namespace"], pod)
+    if not trial.refusal or _FULL_QUOTA in trial.refusal:
+        return trial
+    # Only the controller's own request decides. Most users may not make it.
     try:
-        return kubectl.json(*create, stdin=json.dumps(pod).encode()), ""
+        return _create(kubectl, metadata["namespace"], pod, _CONTROLLER)
+    except KubectlError:
+        return replace(trial, certain=False)
+
+
+def _create(kubectl: Kubectl, namespace: str, pod: Object, *options: str) -> Trial:
+    create = ("--namespace", namespace, "create", "--filename=-", "--dry-run=server", "--validate=false", *options)
+    try:
+        return Trial(kubectl.json(*create, stdin=json.dumps(pod).encode()))
     except KubectlError as error:
         said = " ".join(line for line in error.errors.splitlines() if not line.startswith("Warning:"))
-        if not _REFUSED.search(said) or _NOT_ASKED.search(said) or "Unable to connect" in said:
+        if not _REFUSED.search(said) or _NOT_ASKED.search(said):
             raise
-        return {}, said.rpartition('"STDIN": ')[2]
+        return Trial(refusal=said.rpartition('"STDIN": ')[2])

@@ -1,5 +1,6 @@
 """Whether the quotas and the nodes have room for the servers' new pods. Pure."""
 
+import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
@@ -12,6 +13,10 @@ from consul_cluster.live.findings import Finding
 from consul_cluster.settings import quantity
 
 Amounts = dict[str, Decimal]
+
+# The keys by which a volume's affinity names a node, unlike a zone or a location.
+_NODE_NAME = "metadata.name"
+_ONE_NODE = re.compile(r"(hostname|nodename|/node|^metadata\.name)$")
 
 
 def amounts(pod: Object, kind: str = "requests") -> Amounts:
@@ -84,10 +89,10 @@ def without_node(
             node.name: _refusal(node, new, [pod for place, pod in placed.values() if place == node.name])
             for node in sorted(usable, key=lambda node: node.name != own)
         }
-        placed[uid] = (chosen := next((node for node, reason in reasons.items() if not reason), None)) or own, new
+        chosen = next((node for node, reason in reasons.items() if not reason), None)
+        placed[uid] = chosen or own, new
         if chosen is None:
-            keys = [each["key"] for term in terms for each in term.get("matchExpressions", ())]
-            local = any("zone" not in key and "region" not in key for key in keys)
+            local = any(_ONE_NODE.search(each["key"]) for term in terms for each in _requirements(term))
             reason = next(iter(reasons.values()), "the node of its volume does not exist")
             others = "Its volume is on that node" if local else "No other node has room, unless an autoscaler adds one"
             yield Finding(
@@ -98,10 +103,16 @@ def without_node(
             )
 
 
+def _requirements(term: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return the requirements of a volume's affinity with the operator In. No other one rules a node out here."""
+    found = (*term.get("matchExpressions", ()), *term.get("matchFields", ()))
+    return [each for each in found if each["operator"] == "In"]
+
+
 def _matches(node: Node, terms: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether a node may have a volume with this affinity. Only the operator In rules a node out."""
-    required = ([each for each in term.get("matchExpressions", ()) if each["operator"] == "In"] for term in terms)
-    return not terms or any(all(node.labels.get(each["key"]) in each["values"] for each in term) for term in required)
+    labels = {**node.labels, _NODE_NAME: node.name}
+    matching = (all(labels.get(each["key"]) in each["values"] for each in _requirements(term)) for term in terms)
+    return not terms or any(matching)
 
 
 def _refusal(node: Node, pod: Object, others: Sequence[Object]) -> str:

@@ -126,7 +126,9 @@ def _is_lasting(resource: Mapping[str, Any]) -> bool:
     """Return whether a resource is an object that the cluster needs, and whose name is no secret."""
     outputs = resource.get("outputs", {})
     is_own = resource["type"].startswith("kubernetes:") and not resource.get("external")
-    named = isinstance(outputs.get("metadata", {}).get("name"), str)
+    metadata = outputs.get("metadata", {})
+    identity = (outputs.get("apiVersion"), outputs.get("kind"), metadata.get("name"), metadata.get("namespace", ""))
+    named = all(isinstance(each, str) for each in identity)
     return is_own and named and outputs["kind"] not in ("Job", "CertificateRequest")
 
 

@@ -176,7 +176,7 @@ def test_one_command_repairs_a_server_that_crashes(stack, consul):
     )
     with writes(stack, consul):
         consul.kubectl("delete", "pod", "consul-1")
-        wait_for("the advice", lambda: "consul-cluster repair STACK consul-1" in problems(stack), 120)
+        wait_for("the advice", lambda: f"consul-cluster repair {stack.name} consul-1" in problems(stack), 120)
         assert "1 of 3 voters are healthy and have the data, and a quorum needs 2" in repair("consul-0", False)
         assert "it has consul-0, consul-1, consul-2" in repair("consul-7", False)
         assert "consul-1 votes again" in repair("consul-1", True)

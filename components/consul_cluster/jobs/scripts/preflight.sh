@@ -23,7 +23,8 @@ LEADER_AGE=75
 # a server away, the server votes again at autopilot's next reconciliation, which is every 10 s (AutopilotInterval).
 RECONCILED=12
 
-# Between two restarts of a rolling update, one server has been healthy for less than this many seconds.
+# The next restart of a rolling update comes within this many seconds of the last one, unless a server is watched. Further looks
+# would not notice a watched server either.
 SETTLED=10
 
 # The exit code with which a command ends `retry`.
@@ -110,7 +111,7 @@ restarts_first() {
     [ "$(echo "$1" | wc -l)" = 1 ] && [ "$(declared_before)" = "$(server_count)" ]
 }
 
-# Succeed if autopilot has seen no server come back, and no new leader, for $SETTLED s.
+# Succeed if autopilot has seen no server come back, and no new leader, for $SETTLED s. A time that it does not know is in the year 1.
 is_settled() {
     holds "$(raft_servers 2>/dev/null)" --argjson limit $(($(now) - SETTLED)) "$EPOCH"'all(.[].stableSince; . > "2" and epoch <= $limit)'
 }

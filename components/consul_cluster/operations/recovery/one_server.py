@@ -27,14 +27,15 @@ _POLLS_PER_LINE = 5
 
 _OLD_DATA = "old-data-"
 
-# Room for the first two files of the Raft log.
-_LEAST_FREE_KIB = 128 * 1024
-
-# Without the file `voter`, a server waits for a leader. So that file moves first: the container may start at any time.
+# The new data needs room for two files of the Raft log, and for the leader's snapshots. Without the file `voter`, a
+# server waits for a leader. So that file moves first: the container may start at any time.
 _SET_ASIDE = f"""
 cd {DATA_DIR}
-[ "$(df -Pk . | tail -n 1 | tr -s ' ' | cut -d ' ' -f 4)" -ge {_LEAST_FREE_KIB} ] ||
-    {{ echo 'The disk has no room for new data beside the old: enlarge it first. Nothing was changed.'; exit 1; }}
+[ "$(df -Pk . | tail -n 1 | tr -s ' ' | cut -d ' ' -f 4)" -ge $((2 * 65536 + $2)) ] || {{
+    echo 'The disk has no room for new data beside the old. Nothing was changed. Enlarge it, or delete the old data:'
+    echo 'docs/how-to/operations/recover.md, Replace the data of one server'
+    exit 1
+}}
 mkdir "$1"
 for file in {VOTER_FILE} {NODE_ID_FILE} *; do
     case $file in {_OLD_DATA}* | lost+found) ;; *) [ ! -e "$file" ] || mv "$file" "$1/" ;; esac
@@ -51,18 +52,19 @@ def repair_server(stack: str, cluster: RecordedCluster, name: str, *, yes: bool)
         raise OperationError(f"Stack {stack} has no server {name}; it has {', '.join(cluster.server_pods)}")
     server = Server(cluster.naming, name, timeout_seconds=60)
     pod = _pod(server)
-    _check_new_pod(server, pod)
+    template = _check_new_pod(server, pod)["spec"]["template"]
     other = _check_others(stack, cluster, server)
     if not yes:
         typer.confirm(f"Replace the data of {name} with that of the leader?", abort=True)
-    folder = f"{_OLD_DATA}{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
+    role, folder = cluster.naming.of("repair"), f"{_OLD_DATA}{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
+    snapshots_kib = other.run(f"du -sk {DATA_DIR}/raft/snapshots").split()[0]
     print(f"Starting a pod with the volume of {name}", flush=True)
-    with temporary_pod(server, cluster.naming.of("repair"), beside(pod, cluster.naming.of("repair"))) as helper:
+    with temporary_pod(server, role, repair_pod(pod, template, role)) as helper:
         if other.leader().pod == name:
             other.run("consul operator raft transfer-leader")
         # The question and the start of the pod have taken time.
         _check_others(stack, cluster, server)
-        helper.run(_SET_ASIDE, folder)
+        helper.run(_SET_ASIDE, folder, snapshots_kib)
     print(f"The old data is in {DATA_DIR}/{folder}. Restarting {name}", flush=True)
     server.kubectl("delete", "pod", name, "--wait=false", "--ignore-not-found")
     _wait_for_vote(stack, server, pod["metadata"]["uid"], folder)
@@ -86,15 +88,15 @@ def quorum_problem(name: str, members: Sequence[Mapping[str, Any]], ready: Seque
     )
 
 
-def beside(pod: Object, role: str) -> dict[str, Any]:
+def repair_pod(pod: Object, template: Object, role: str) -> dict[str, Any]:
     """Return the template of a pod with only the data volume of a server, on its node. Pure.
 
-    Its labels differ, so that no Service, budget or StatefulSet takes it for a server. It requests little, because the
-    node may have no room for a second server.
+    It has the metadata of the servers' `template`, except for the labels by which Services and the StatefulSet select
+    servers. It requests little, because the node may have no room for a second server.
     """
     agent, spec = container_of_agent(pod), pod["spec"]
     (mount,) = [each for each in agent["volumeMounts"] if each["mountPath"] == DATA_DIR]
-    labels = {key: value for key, value in pod["metadata"]["labels"].items() if "pod-" not in key}
+    labels = template["metadata"]["labels"] | {NAME_LABEL: role, COMPONENT_LABEL: "repair"}
     small = {"cpu": "50m", "memory": "64Mi", "ephemeral-storage": "16Mi"}
     container = {
         **{key: agent[key] for key in ("image", "securityContext")},
@@ -104,7 +106,7 @@ def beside(pod: Object, role: str) -> dict[str, Any]:
     }
     kept = ("nodeName", "securityContext", "tolerations", "imagePullSecrets", "serviceAccountName", "priorityClassName")
     return {
-        "metadata": {"labels": labels | {NAME_LABEL: role, COMPONENT_LABEL: "repair"}},
+        "metadata": {**template["metadata"], "labels": labels},
         "spec": {
             **{key: spec[key] for key in kept if key in spec},
             "automountServiceAccountToken": False,
@@ -119,7 +121,8 @@ def _pod(server: Server) -> Object:
     return next(iter(server.objects("pods", f"--field-selector=metadata.name={server.pod}")), dict[str, Any]())
 
 
-def _check_new_pod(server: Server, pod: Object) -> None:
+def _check_new_pod(server: Server, pod: Object) -> Object:
+    """Return the servers' StatefulSet. Raises OperationError if it could not replace the server's pod."""
     if "nodeName" not in pod.get("spec", ()):
         raise OperationError(
             f"The pod {server.pod} is on no node in kubectl's current context ({pod_state(pod or None)}), so its data "
@@ -127,9 +130,10 @@ def _check_new_pod(server: Server, pod: Object) -> None:
         )
     if not (servers := by_name(server.objects("statefulsets"), "StatefulSet").get(server.naming.name)):
         raise OperationError(f"The StatefulSet {server.naming.name} is missing: run pulumi up --refresh first")
-    found = obstacles(servers, read_surroundings(server.kubernetes, servers))
+    found = obstacles(servers, read_surroundings(server.kubernetes, servers, servers))
     if certain := [each.text for each in found if each.certain and each.server in ("", server.pod)]:
         raise OperationError("\n".join([f"A new pod of {server.pod} could not start. Nothing was changed.", *certain]))
+    return servers
 
 
 def _check_others(stack: str, cluster: RecordedCluster, server: Server) -> Server:

@@ -120,6 +120,7 @@ class Answers:
     token_problem: str | None = None
     update_problem: str | None = None
     peerings: Peerings | None = None
+    stack: str = "STACK"
 
 
 def ask(stack: str, cluster: RecordedCluster) -> Answers:
@@ -129,7 +130,7 @@ def ask(stack: str, cluster: RecordedCluster) -> Answers:
     cluster.
     """
     with ThreadPoolExecutor(_CALLS_AT_ONCE) as pool:
-        return _ask(stack, cluster, pool)
+        return replace(_ask(stack, cluster, pool), stack=stack)
 
 
 def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answers:

@@ -29,14 +29,15 @@ def update_problem(stack: str, timeout_seconds: int) -> str | None:
 
 def problem_in(history: Sequence[Mapping[str, Any]], stack: str) -> str | None:
     """Return what is wrong with the last update in a stack's history, which begins with the newest; else None. Pure."""
+    refreshed = None
     for update in history:
         changes: dict[str, int] = update.get("resourceChanges") or {}
         if update["kind"] == "refresh" and (count := changes.get("delete", 0) + changes.get("update", 0)):
             # The state no longer shows which.
-            return f"pulumi refresh has found {count} objects deleted or changed. Run pulumi up --stack {stack}"
-        if update["kind"] in _PROBLEMS:
+            refreshed = f"pulumi refresh has found {count} resources deleted or changed. Run pulumi up --stack {stack}"
+        elif update["kind"] in _PROBLEMS:
             if update["result"] != "succeeded":
                 return _PROBLEMS[update["kind"]].format(stack)
             if not any(key.startswith(_PARTIAL) for key in update["environment"] or ()):
-                return None
-    return None
+                break
+    return refreshed

@@ -9,7 +9,7 @@ from functools import partial
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
 from consul_cluster.changes.live_refusals import released
 from consul_cluster.kubernetes.pod_state import paused_rollout
-from consul_cluster.live.findings import by_name, described_moves, moved_agents
+from consul_cluster.live.findings import by_name, described_moves, moved_agents, service_addresses
 from consul_cluster.live.obstacles import Surroundings, obstacles, read_surroundings
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.status.drift import drift
@@ -38,7 +38,7 @@ def look_at_objects(cluster: RecordedCluster) -> ObjectReport:
     stateful_sets = answers.get("StatefulSet", [])
     servers = by_name([] if isinstance(stateful_sets, KubectlError) else stateful_sets, "StatefulSet")
     own = servers.get(cluster.naming.name)
-    return object_report(cluster, answers, read_surroundings(kubectl, own) if own else Surroundings())
+    return object_report(cluster, answers, read_surroundings(kubectl, own, own) if own else Surroundings())
 
 
 def object_report(
@@ -52,7 +52,8 @@ def object_report(
     objects = [each for each in live.values() if each["metadata"].get("namespace") in (None, naming.namespace)]
     stateful_sets = by_name(objects, "StatefulSet")
     servers = stateful_sets.get(naming.name)
-    found = [each for each in obstacles(servers, around) if each.missing not in missing] if servers else []
+    blocking = [*obstacles(servers, around)] if servers else []
+    found = [each for each in blocking if each.missing not in missing]
     volumes = by_name(objects, "PersistentVolume")
     moves = moved_agents(naming, objects)
     problems = [
@@ -62,14 +63,13 @@ def object_report(
         *map(paused_rollout, stateful_sets.values()),
         *described_moves(moves),
     ]
-    services = {} if moves or cluster.settings.get("serverAddresses") else by_name(objects, "Service")
     return ObjectReport(
         problems=[*dict.fromkeys(filter(None, problems))],
         warnings=[
             *filter(None, (*(each.text for each in found if not each.certain), not_checked(answers), around.unchecked))
         ],
-        blocks_restart=bool(servers and any(each.certain for each in obstacles(servers, around))),
-        addresses={name: service["spec"]["clusterIP"] for name, service in services.items()},
+        blocks_restart=any(each.certain for each in blocking),
+        addresses={} if moves or cluster.settings.get("serverAddresses") else service_addresses(objects),
     )
 
 

@@ -14,11 +14,11 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
             yield f"{name}, the pod of a Job, cannot start: {state}"
 
 
-def crashed(agent_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
+def crashed(stack: str, agent_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     """Yield the agents that have crashed, and have not passed their startup probes again."""
     for name, pod in agent_pods.items():
         if how := crash(pod):
-            yield f"{name}: {how}. {crash_remedy(how, pod=name)}"
+            yield f"{name}: {how}. {crash_remedy(how, stack, name)}"
 
 
 def not_ready(pods: Mapping[str, Mapping[str, Any]], deployments: Collection[str]) -> Iterator[str]:

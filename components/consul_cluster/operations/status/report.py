@@ -115,7 +115,7 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime, objects: O
             *objects.problems,
             *_wrong_addresses(cluster, answers, objects.addresses),
             *answers.workload_problems,
-            *crashed(answers.pods),
+            *crashed(answers.stack, answers.pods),
             *filter(None, (answers.update_problem, answers.token_problem)),
             *(answers.unready if leader else [_why_no_leader(cluster, answers)]),
             *_problems_of_agents(_declared(cluster, answers), agents),

@@ -81,3 +81,8 @@ def test_the_decision_changes_no_fact_and_ignores_their_order(claims, moved, ran
     shuffled, before = random.sample(objects, len(objects)), copy.deepcopy(objects)
     assert outcome(development(), objects=objects) == outcome(development(), objects=shuffled)
     assert objects == before
+
+
+def test_a_service_without_an_address_moves_no_agent():
+    without = [service("consul-0", "None"), service("consul-1", "") | {"spec": {"type": "ExternalName"}}]
+    assert outcome(development(), objects=[*live(), *without]).moves == []

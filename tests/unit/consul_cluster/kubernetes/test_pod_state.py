@@ -50,5 +50,5 @@ def test_a_paused_rollout(strategy, said):
 
 
 def test_a_full_disk_is_no_damage():
-    assert "consul-cluster repair" in crash_remedy("Failed to start Raft: invalid database")
-    assert "consul-cluster repair" not in crash_remedy("Failed to start Raft: no space left on device")
+    assert "consul-cluster repair" in crash_remedy("Failed to start Raft: invalid database", "a", "b")
+    assert "consul-cluster repair" not in crash_remedy("Failed to start Raft: no space left on device", "a", "b")

@@ -9,7 +9,15 @@ from hypothesis import strategies as st
 from consul_cluster.basics.identity import HOSTNAME_LABEL, ZONE_LABEL
 from consul_cluster.basics.kubectl import Kubectl
 from consul_cluster.kubernetes.platform import Node
-from consul_cluster.live.obstacles import Source, Surroundings, obstacles, read_surroundings, sources
+from consul_cluster.live.obstacles import (
+    Source,
+    Surroundings,
+    Trial,
+    expected_pod,
+    obstacles,
+    read_surroundings,
+    sources,
+)
 from consul_cluster.live.room import amounts
 from tests.support.graph import declare, development
 from tests.support.live_objects import claim, pod, quota, servers, volume
@@ -72,7 +80,7 @@ def test_pods_of_a_lower_priority_make_room():
 def test_a_scoped_quota_counts_only_if_the_dry_run_names_it():
     full = quota("pods", "2", "3", scopes=["BestEffort"])
     assert found(servers(), full) == []
-    (finding,) = found(servers(), full, refusal="forbidden: exceeded quota: team, requested: pods=1")
+    (finding,) = found(servers(), full, trial=Trial(refusal="forbidden: exceeded quota: team, requested: pods=1"))
     assert "it allows 2 of pods, and 3 are in use" in finding.text
 
 
@@ -81,7 +89,42 @@ def test_what_admission_adds_counts():
     admitted["spec"]["initContainers"] = [{**admitted["spec"]["containers"][0], "restartPolicy": "Always"}]
     assert str(amounts(admitted)["cpu"]) == "0.200"
     assert found(servers(), quota("cpu", "500m", "300m")) == []
-    assert len(found(servers(), quota("cpu", "500m", "300m"), admitted=admitted)) == 1
+    assert len(found(servers(), quota("cpu", "500m", "300m"), trial=Trial(admitted))) == 1
+
+
+def test_without_a_dry_run_only_what_admission_has_added_is_expected_again():
+    sidecar = {"name": "own", "resources": {"requests": {"cpu": "200m"}}}
+    running, old = (
+        servers(tolerations=[{"key": "own"}]),
+        pod("consul-2", "a", tolerations=[{"key": "own"}, {"key": "pool"}]),
+    )
+    running["spec"]["template"]["spec"]["containers"].append(sidecar)
+    old["spec"]["containers"] += [sidecar, {"name": "injected", "resources": {"requests": {"cpu": "10m"}}}]
+    expected = expected_pod(servers("300m"), running, old)
+    assert (str(amounts(expected)["cpu"]), expected["spec"]["tolerations"]) == ("0.310", [{"key": "pool"}])
+
+
+@pytest.mark.parametrize(
+    ("as_controller", "certain"),
+    [("exit", []), ("echo denied >&2; exit 1", [True]), ("echo forbidden: cannot impersonate >&2; exit 1", [False])],
+)
+def test_only_a_refusal_of_the_controller_is_certain(tmp_path, monkeypatch, as_controller, certain):
+    write_program(
+        tmp_path, "kubectl", f'case "$*" in *--as=*) {as_controller} ;; *create*) echo denied >&2; exit 1 ;; esac'
+    )
+    monkeypatch.setenv("PATH", str(tmp_path))
+    around = read_surroundings(Kubectl(), servers(), servers())
+    assert [each.certain for each in obstacles(servers(), around)] == certain
+
+
+@pytest.mark.parametrize(
+    ("key", "local"),
+    [(HOSTNAME_LABEL, True), ("topology.topolvm.io/node", True), ("csi.hetzner.cloud/location", False)],
+)
+def test_a_volume_is_local_if_its_affinity_names_a_node(key, local):
+    nodes = [Node("node-0", {key: "a"}, CORDONED), node(1), node(2)]
+    (finding,) = found(servers(), claim(0), volume(0, {key: "a"}), nodes=nodes)
+    assert finding.certain is local
 
 
 def test_what_is_unknown_is_no_obstacle():
@@ -109,5 +152,5 @@ def test_only_an_answer_of_admission_is_a_refusal(tmp_path, monkeypatch, said, r
     script = f"case \"$*\" in *create*) echo '{said}' >&2; exit 1 ;; esac; echo '{json.dumps({'items': []})}'"
     write_program(tmp_path, "kubectl", script)
     monkeypatch.setenv("PATH", str(tmp_path))
-    around = read_surroundings(Kubectl(), servers())
-    assert (bool(around.refusal), "Not checked: admission policies" in around.unchecked) == (refused, not refused)
+    around = read_surroundings(Kubectl(), servers(), servers())
+    assert (bool(around.trial.refusal), "Not checked: admission policies" in around.unchecked) == (refused, not refused)

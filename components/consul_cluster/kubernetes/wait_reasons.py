@@ -120,7 +120,9 @@ class _Watch:
                 named.add(kind)
                 # One line: until the update ends, Pulumi shows only the first.
                 state = {CRASH: "is not ready", HELD: "is held up"}.get(kind, "cannot start")
-                remedy = f" {crash_remedy(reason)}." if kind == CRASH else ""
+                remedy = (
+                    f" {crash_remedy(reason, pulumi.get_stack(), pod.rpartition(' ')[2])}." if kind == CRASH else ""
+                )
                 if "ImagePull" in reason and self._advice:
                     remedy = f" {self._advice}."
                 advice = f"{pod} {state}, and the update waits for it. To give up, press Ctrl-C.{remedy}"
@@ -154,15 +156,17 @@ def _look_at_rollout(kind: str, kubectl: Kubectl, metadata: Object) -> tuple[str
     live = kubectl.get(namespace, kind, name)
     labels = selector(live["spec"]["selector"]["matchLabels"])
     pods = _sorted(kubectl, namespace, "pods", labels)
+    # A Deployment's pods belong to its newest ReplicaSet.
+    owner = [live, *(_sorted(kubectl, namespace, "replicasets", labels) if kind == "Deployment" else ())][-1]
+    own = [pod for pod in pods if owner["metadata"]["uid"] in str(pod["metadata"].get("ownerReferences"))]
     for pod in pods:
-        if reason := crash(pod) or slow_deletion(pod) or added_container(pod, live["spec"]["template"]):
+        # An older pod may have a container that the update removes.
+        added = added_container(pod, live["spec"]["template"]) if pod in own and _is_current(pod, live) else ""
+        if reason := crash(pod) or slow_deletion(pod) or added:
             return f"The pod {pod['metadata']['name']}", reason
     if pending := [pod for pod in pods if pod["status"]["phase"] == "Pending"]:
         return _pending(kubectl, pending[0])
-    # A Deployment's pods belong to its newest ReplicaSet.
-    owner = [live, *(_sorted(kubectl, namespace, "replicasets", labels) if kind == "Deployment" else ())][-1]
     wanted = owner["spec"].get("replicas", owner["status"].get("desiredNumberScheduled", 0))
-    own = [pod for pod in pods if owner["metadata"]["uid"] in str(pod["metadata"].get("ownerReferences"))]
     if len(own) < wanted and (refusal := _refusal(kubectl, owner)):
         return f"A pod of the {kind} {name}", refusal
     if unready := [pod for pod in pods if pod_state(pod) != READY]:
@@ -170,6 +174,15 @@ def _look_at_rollout(kind: str, kubectl: Kubectl, metadata: Object) -> tuple[str
         hint = " A server also waits for the quorum, and while it is watched." if kind == "StatefulSet" else ""
         return f"The pod {unready[0]['metadata']['name']}", f"{WAITING}: {state}.{hint} Its last message: {said}"
     return f"The {kind} {name}", f"{HELD}: {paused}" if (paused := paused_rollout(live)) else ""
+
+
+def _is_current(pod: Object, workload: Object) -> bool:
+    """Return whether a pod has the newest template of its StatefulSet or DaemonSet."""
+    labels = pod["metadata"]["labels"]
+    if workload["kind"] == "StatefulSet":
+        return labels.get("controller-revision-hash") == workload["status"].get("updateRevision")
+    generation = workload["metadata"].get("annotations", {}).get("deprecated.daemonset.template.generation")
+    return labels.get("pod-template-generation") == generation
 
 
 def _last_line(kubectl: Kubectl, pod: Object) -> str:
