@@ -130,7 +130,9 @@ def paused_rollout(workload: Mapping[str, Any]) -> str:
 
 
 def _last_log_line(terminated: Mapping[str, Any]) -> str:
-    return terminated.get("message", "").strip().rpartition("\n")[2]
+    """Return the last line, except that in which Consul only repeats its exit code."""
+    lines = [line for line in terminated.get("message", "").strip().splitlines() if "Exit code" not in line]
+    return lines[-1] if lines else ""
 
 
 def with_remedy(refusal: str) -> str:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from consul_cluster.kubernetes.pod_state import added_container, crash_remedy, paused_rollout, slow_deletion
+from consul_cluster.kubernetes.pod_state import added_container, crash, crash_remedy, paused_rollout, slow_deletion
 from tests.support.live_objects import named
 
 TEMPLATE = {"spec": {"containers": [{"name": "own"}]}}
@@ -47,6 +47,13 @@ def test_a_slow_deletion_is_named_if_others_cause_it():
 def test_a_paused_rollout(strategy, said):
     found = paused_rollout(named("StatefulSet", "consul", spec={"updateStrategy": strategy}))
     assert (f"has set {said} in" in found, bool(found)) == (bool(said), bool(said))
+
+
+def test_a_crash_is_named_by_its_cause():
+    log = '[ERROR] agent: Error starting agent: error="Failed to start Raft"\n[INFO]  agent: Exit code: code=1\n'
+    ended = {"terminated": {"reason": "Error", "exitCode": 1, "message": log}}
+    pod = named("Pod", "a", status={"phase": "Running", "containerStatuses": [status("consul", ended)]})
+    assert crash(pod).endswith('error="Failed to start Raft"')
 
 
 def test_a_full_disk_is_no_damage():
