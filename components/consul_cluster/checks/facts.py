@@ -22,7 +22,8 @@ from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
-from consul_cluster.live.obstacles import read_volumes
+from consul_cluster.live.findings import by_name
+from consul_cluster.live.obstacles import read_members, read_volumes
 from consul_cluster.settings import CoreSettings
 
 _MOST_PROCESSES = 8
@@ -52,7 +53,7 @@ class Facts:
     """The provider's version, if it takes over no object that exists."""
     platform: Platform = field(default_factory=Platform)
     objects: Sequence[Object] = ()
-    """The StatefulSets, Services, ConfigMaps, claims and volumes of a cluster that was healthy, as far as known."""
+    """The StatefulSets, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
     is_here: bool | None = None
     """Whether the provider's Kubernetes has objects of the stack's state; None if nobody can tell."""
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
@@ -131,6 +132,8 @@ def _is_here(
 def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:
     kinds = "statefulsets,services,configmaps,persistentvolumeclaims"
     objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}))
+    if servers := by_name(objects, "StatefulSet").get(naming.name):
+        objects += read_members(kubectl, servers)
     # A user of one namespace may not read volumes. If the servers restart, their guard says so.
     volumes = answer(read_volumes, kubectl, objects)
     return objects if isinstance(volumes, KubectlError) else [*objects, *volumes]

@@ -22,7 +22,7 @@ from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
-from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, moved_agents
+from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, detached_pods, moved_agents
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import PROJECT, CoreSettings, Problem, SettingsError
 from consul_cluster.settings.generations import generation_name
@@ -112,7 +112,7 @@ def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
 
 
 def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[Move], facts: Facts) -> list[str]:
-    """Raise RunError if this is another Kubernetes, or if servers would restart without their data. Return warnings.
+    """Raise RunError if this is another Kubernetes, or if servers would stop and stay down. Return warnings.
 
     The servers' guard looks again before any restart, but by then the agents' ConfigMap may have been replaced.
     """
@@ -120,7 +120,7 @@ def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[
     if facts.is_here is False and not update.adopts:
         raise pulumi.RunError(another_kubernetes(naming))
     servers = by_name(facts.objects, "StatefulSet").get(naming.name)
-    found = [each.text for each in deleted_storage(servers, facts.objects)] if servers else []
+    found = [each.text for find in (deleted_storage, detached_pods) if servers for each in find(servers, facts.objects)]
     restarts = update.last.restarts_servers(settings) or any(move.config_map == naming.addresses for move in moves)
     if found and restarts and not settings.allow_degraded:
         raise pulumi.RunError("\n".join(blocked(found)))

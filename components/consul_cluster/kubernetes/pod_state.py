@@ -100,13 +100,24 @@ def added_container(pod: Mapping[str, Any], template: Mapping[str, Any]) -> str:
     return ""
 
 
+def held_by_finalizer(pod: Mapping[str, Any]) -> str:
+    """Return which finalizer keeps a pod after its deletion, and what to do; nothing if it has none."""
+    metadata = pod["metadata"]
+    if not metadata.get("finalizers"):
+        return ""
+    return (
+        f"The pod {metadata['name']} has the finalizer {metadata['finalizers'][0]}, and Kubernetes cannot replace it "
+        f"until that is removed. If no controller removes it, run kubectl -n {metadata['namespace']} patch pod "
+        f"""{metadata["name"]} -p '{{"metadata": {{"finalizers": null}}}}'"""
+    )
+
+
 def slow_deletion(pod: Mapping[str, Any]) -> str:
     """Return what keeps a deleted pod, if that is a finalizer or a node that is down; otherwise nothing."""
-    metadata = pod["metadata"]
-    if "deletionTimestamp" not in metadata:
+    if "deletionTimestamp" not in pod["metadata"]:
         return ""
-    if finalizers := metadata.get("finalizers"):
-        return f"{HELD}: the pod is deleted, but has the finalizer {finalizers[0]}. Ask its owner to remove it"
+    if held := held_by_finalizer(pod):
+        return f"{HELD}: {held}"
     if any(each.get("reason") in _NODE_DOWN for each in pod["status"].get("conditions", ())):
         return (
             f"{HELD}: the pod is deleted, but its node {pod['spec'].get('nodeName')} does not answer. See "

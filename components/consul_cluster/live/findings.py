@@ -1,4 +1,4 @@
-"""What others have done to a cluster's volumes and addresses. Pure."""
+"""What others have done to a cluster's pods, volumes and addresses. Pure."""
 
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
@@ -68,6 +68,19 @@ def deleted_storage(servers: Object, objects: Sequence[Object]) -> Iterator[Find
             name = volumes[server]["metadata"]["name"]
             text = f"The volume {name} is being deleted, so a new pod of {server} may not get it. {way}"
             yield Finding(text, server=server)
+
+
+def detached_pods(servers: Object, objects: Sequence[Object]) -> Iterator[Finding]:
+    """Yield each server's pod that has lost a label. It keeps its name from a new pod."""
+    pods, namespace = by_name(objects, "Pod"), servers["metadata"]["namespace"]
+    for name in sorted(pods.keys() & claim_names(servers).keys()):
+        lost = servers["spec"]["selector"]["matchLabels"].items() - pods[name]["metadata"].get("labels", {}).items()
+        if labels := " ".join(f"{key}={value}" for key, value in sorted(lost)):
+            yield Finding(
+                f"The pod {name} has lost a label, so its StatefulSet and its Services ignore it. Run kubectl -n "
+                f"{namespace} label --overwrite pod {name} {labels}",
+                server=name,
+            )
 
 
 def service_addresses(objects: Sequence[Object]) -> dict[str, str]:

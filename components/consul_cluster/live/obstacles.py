@@ -7,11 +7,18 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
-from consul_cluster.basics.identity import selector
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
 from consul_cluster.kubernetes.platform import Node, nodes_in
-from consul_cluster.kubernetes.pod_state import with_remedy
-from consul_cluster.live.findings import Finding, by_name, claim_names, deleted_storage, volumes_of
+from consul_cluster.kubernetes.pod_state import held_by_finalizer, with_remedy
+from consul_cluster.live.findings import (
+    Finding,
+    by_name,
+    claim_names,
+    deleted_storage,
+    detached_pods,
+    is_being_deleted,
+    volumes_of,
+)
 from consul_cluster.live.room import exceeded_quotas, grows, without_node
 
 # What admission says about a pod, unlike an API server that is unreachable. The second pattern is about the question.
@@ -60,6 +67,11 @@ class Surroundings:
 def obstacles(servers: Object, around: Surroundings) -> Iterator[Finding]:
     """Yield why a pod of the StatefulSet `servers` could not start in place of one that runs. Pure."""
     yield from deleted_storage(servers, around.objects)
+    yield from detached_pods(servers, around.objects)
+    for pod in _old_pods(servers, around.objects):
+        # The controller that has set a finalizer may remove it in time.
+        if held := held_by_finalizer(pod):
+            yield Finding(held, certain=is_being_deleted(pod), server=pod["metadata"]["name"])
     for kind, name, key in around.missing:
         lack = f"has no key {key}" if key else "is missing"
         way = "If the stack declares it, pulumi up --refresh restores it. Otherwise restore it yourself"
@@ -101,9 +113,9 @@ def sources(pod: Mapping[str, Any]) -> list[Source]:
 
 def read_surroundings(kubectl: Kubectl, servers: Object, running: Object) -> Surroundings:
     """Ask Kubernetes about the pods of the StatefulSet `servers`, which replaces the one that is `running`."""
-    namespace, labels = servers["metadata"]["namespace"], selector(servers["spec"]["selector"]["matchLabels"])
+    namespace = servers["metadata"]["namespace"]
     questions: dict[str, Callable[[], Any]] = {
-        "the servers' claims": lambda: kubectl.objects(namespace, "pods,persistentvolumeclaims", labels),
+        "the servers' pods and claims": lambda: read_members(kubectl, servers),
         "quotas": lambda: kubectl.objects(namespace, "resourcequotas"),
         "nodes": lambda: nodes_in(kubectl.objects("", "nodes")),
         "the Secrets that servers mount": lambda: _missing(kubectl, servers),
@@ -122,6 +134,12 @@ def read_surroundings(kubectl: Kubectl, servers: Object, running: Object) -> Sur
         neighbours = answers["free room on the nodes"] = answer(kubectl.objects, "", "pods", "-A", _RUNNING)
     objects = [*own, *quotas, *_known(volumes)]
     return Surroundings(objects, nodes, _known(neighbours), missing, trial, not_checked(answers))
+
+
+def read_members(kubectl: Kubectl, servers: Object) -> list[Object]:
+    """Return the servers' pods and claims. Ask by name, because somebody may have removed their labels."""
+    names = [each for pod, claim in claim_names(servers).items() for each in (f"pod/{pod}", f"pvc/{claim}")]
+    return kubectl.objects(servers["metadata"]["namespace"], *names, "--ignore-not-found") if names else []
 
 
 def read_volumes(kubectl: Kubectl, objects: Sequence[Object]) -> list[Object]:

@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 
 import pytest
 
@@ -71,6 +72,29 @@ def test_a_node_without_room_stops_the_update(stack, consul):
         with stack.configured(stack.settings | tolerating):
             assert "No node would take" not in stack.preview()
     stack.up()
+
+
+def test_a_pod_without_its_label_stops_the_update(stack, consul):
+    consul.kubectl("label", "pod", "consul-1", "app.kubernetes.io/component-")
+    try:
+        command = re.search(r"consul-1 has lost a label.* Run kubectl (.*)", problems(stack))[1]
+        check_refused(stack, consul, "consul-1 has lost a label")
+    finally:
+        consul.kubectl("label", "--overwrite", "pod", "consul-1", "app.kubernetes.io/component=server")
+    assert "not labeled" in consul.kubectl(*command.split())
+    stack.up()
+
+
+def test_a_finalizer_is_named_before_a_restart(stack, consul):
+    patch(consul, "pod/consul-2", {"metadata": {"finalizers": ["example.com/member"]}})
+    try:
+        with stack.configured(stack.settings | RESTART):
+            assert "warning: The pod consul-2 has the finalizer example.com/member" in stack.preview()
+        consul.kubectl("delete", "pod", "consul-2", "--wait=false")
+        command = re.search(r"consul-2 has the finalizer .* run kubectl (.*)", problems(stack))[1]
+        consul.kubectl(*shlex.split(command))
+    finally:
+        consul.kubectl("patch", "pod/consul-2", '--patch={"metadata": {"finalizers": null}}', check=False)
 
 
 def test_a_missing_secret_stops_an_update_that_does_not_restore_it(stack, consul):
@@ -187,3 +211,8 @@ def test_a_leader_that_runs_is_repaired_too(stack, consul):
     consul.lead("consul-2")
     with writes(stack, consul):
         assert "consul-2 votes again" in consul_cluster(stack, "repair", stack.name, "consul-2", "--yes")
+    # As after an interruption while the command waited for the vote.
+    servers = consul.uids("server")
+    consul.run("consul-2", "mkdir", "/consul/data/old-data-1")
+    assert "was interrupted" in consul_cluster(stack, "repair", stack.name, "consul-2", "--yes")
+    assert ("old-data" in consul.run("consul-2", "ls", "/consul/data"), consul.uids("server")) == (False, servers)

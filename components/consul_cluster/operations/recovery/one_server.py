@@ -42,6 +42,12 @@ for file in {VOTER_FILE} {NODE_ID_FILE} *; do
 done
 """
 
+# Delete the old data, if there is any, and the agent's pod has started with new data. Print something if so.
+_FINISH = f"""
+set -- {DATA_DIR}/{_OLD_DATA}*
+[ ! -e "$1" ] || [ ! -e {VOTER_FILE} ] || {{ rm -r "$@"; echo deleted; }}
+"""
+
 
 def repair_server(stack: str, cluster: RecordedCluster, name: str, *, yes: bool) -> str:
     """Move a server's data aside, restart it, and delete the old data when it votes. Return a summary.
@@ -54,6 +60,8 @@ def repair_server(stack: str, cluster: RecordedCluster, name: str, *, yes: bool)
     pod = _pod(server)
     template = _check_new_pod(server, pod)["spec"]["template"]
     other = _check_others(stack, cluster, server)
+    if pod_state(pod) == READY and server.run(_FINISH):
+        return f"An earlier repair of {name} was interrupted. The server votes, so its old data is deleted now"
     if not yes:
         typer.confirm(f"Replace the data of {name} with that of the leader?", abort=True)
     role, folder = cluster.naming.of("repair"), f"{_OLD_DATA}{datetime.now(UTC):%Y%m%dT%H%M%SZ}"
@@ -68,7 +76,7 @@ def repair_server(stack: str, cluster: RecordedCluster, name: str, *, yes: bool)
     print(f"The old data is in {DATA_DIR}/{folder}. Restarting {name}", flush=True)
     server.kubectl("delete", "pod", name, "--wait=false", "--ignore-not-found")
     _wait_for_vote(stack, server, pod["metadata"]["uid"], folder)
-    server.run(f"rm -r {DATA_DIR}/{_OLD_DATA}*")
+    server.run(_FINISH)
     return f"{name} votes again, and has the data of the leader. Its old data is deleted"
 
 

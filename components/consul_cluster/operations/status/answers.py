@@ -157,7 +157,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     answers = dict(zip(pods, pool.map(_ask_pod, asked), strict=True))
     agents = {pod: answer for pod, answer in answers.items() if isinstance(answer, AgentAnswer)}
     stopped = [pod for pod, answer in answers.items() if answer == _NOT_RUNNING]
-    servers = [pod for pod in agents if pods[pod]["metadata"]["labels"][COMPONENT_LABEL] == SERVER]
+    servers = [pod for pod in agents if pods[pod]["metadata"]["labels"].get(COMPONENT_LABEL) == SERVER]
     if not servers:
         return Answers(pods, agents, stopped, workload_problems, cron_jobs, update_problem=update.result())
     # The leader, or else one with much data: others may know nothing about the cluster.

@@ -160,7 +160,7 @@ def _declared(cluster: RecordedCluster, answers: Answers) -> list[str]:
     servers, clients = (int(cluster.settings[key]) for key in ("serverReplicas", "clientReplicas"))
     own = cluster.naming.client_pods(clients)
     if _on_every_node(cluster):
-        own = [name for name, pod in answers.pods.items() if pod["metadata"]["labels"][COMPONENT_LABEL] == CLIENT]
+        own = [name for name, pod in answers.pods.items() if pod["metadata"]["labels"].get(COMPONENT_LABEL) == CLIENT]
     return [*cluster.naming.server_pods(servers), *own]
 
 

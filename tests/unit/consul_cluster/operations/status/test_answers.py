@@ -92,6 +92,12 @@ def test_only_a_deployment_in_the_namespace_must_have_a_pod_beside_the_agents(an
     assert problem.startswith("The Deployment consul-mesh-gateway has no pod")
 
 
+def test_a_pod_may_have_lost_its_role(answers: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    unlabelled = pods("consul-0").replace("app.kubernetes.io/component", "other")
+    monkeypatch.setattr(Server, "kubectl", Mock(return_value=unlabelled))
+    assert [*ask("blue", CLUSTER).agents] == ["consul-0"]
+
+
 def test_an_agent_that_does_not_answer_its_api_has_no_answer(answers: dict[str, Any]) -> None:
     answers["consul-0"] = ""
     answers["consul-1"] = "stopped\n"
