@@ -2,6 +2,8 @@
 
 import base64
 import json
+import re
+import shlex
 
 import pytest
 
@@ -16,12 +18,13 @@ SETTINGS |= {"clientReplicas": 1, "clientNamespaces": []}
 # test_servers.py deletes a claim and a volume, and test_namespaces.py the namespace.
 WITH_DATA = ("Namespace", "PersistentVolume", "PersistentVolumeClaim")
 
-OTHER_LABEL = {"metadata": {"labels": {"app.kubernetes.io/name": "other"}}}
+OTHER_NAME = {"app.kubernetes.io/name": "other"}
+OTHER_LABEL = {"metadata": {"labels": OTHER_NAME}}
 BY_HAND = {
     "Ingress": {"spec": {"rules": [{"host": "other.localhost"}]}},
-    "NetworkPolicy": {"spec": {"podSelector": {"matchLabels": {"no": "pod"}}}},
-    "PodDisruptionBudget": {"spec": {"selector": {"matchLabels": {"no": "pod"}}}},
-    "Service": {"spec": {"selector": {"no": "pod"}}},
+    "NetworkPolicy": {"spec": {"podSelector": {"matchLabels": OTHER_NAME}}},
+    "PodDisruptionBudget": {"spec": {"selector": {"matchLabels": OTHER_NAME}}},
+    "Service": {"spec": {"selector": OTHER_NAME}},
     "ServiceAccount": {"automountServiceAccountToken": True},
     "StatefulSet": {"spec": {"template": {"spec": {"terminationGracePeriodSeconds": 31}}}},
 }
@@ -67,6 +70,8 @@ def reference(subject):
 def contents(consul, subject):
     live = json.loads(consul.kubectl("get", reference(subject), "--output=json"))
     kept = {key: value for key, value in live.items() if key not in ("metadata", "status")}
+    # Nobody can edit the data of an immutable object, and that of consul-health changes whenever the checks run.
+    kept = {"immutable": True} if live.get("immutable") else kept
     return kept | {"labels": live["metadata"]["labels"]}
 
 
@@ -112,13 +117,32 @@ def check_edits(stack, consul, kind):
         patch(consul, reference(subject), edit_of(before[name]))
     found = problems(stack)
     assert [
-        name for name, each in subjects.items() if f"{kind} {each['metadata']['name']} was changed by" not in found
+        name
+        for name, each in subjects.items()
+        if not re.search(f"{kind} {each['metadata']['name']} (was changed by|has a selector)", found)
     ] == []
     stack.up()
     restored = objects(stack)
     # The comparison would print the Secrets.
     assert [name for name in subjects if contents(consul, restored[name]) != before[name]] == []
     assert kind == "StatefulSet" or consul.uids("server") == servers
+
+
+def test_the_advised_commands_remove_what_was_added_to_selectors(stack, consul):
+    subjects = [each for each in objects(stack).values() if each["kind"] in ("NetworkPolicy", "PodDisruptionBudget")]
+    subjects.append(objects(stack)["Service consul-dns"])
+    before = [contents(consul, each) for each in subjects]
+    for subject in subjects:
+        added = json.dumps(BY_HAND[subject["kind"]]).replace("app.kubernetes.io/name", "added")
+        patch(consul, reference(subject), json.loads(added))
+    # The update neither repairs nor hides it.
+    stack.up()
+    commands = re.findall(r"has a selector to which .* run kubectl (.*)", problems(stack))
+    assert len(commands) == len(subjects)
+    for command in commands:
+        consul.kubectl(*shlex.split(command))
+    assert [contents(consul, each) for each in subjects] == before
+    stack.up()
 
 
 def test_the_advised_command_takes_fields_back_from_another_program(stack, consul, monkeypatch):

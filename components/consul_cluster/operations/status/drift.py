@@ -11,6 +11,9 @@ from typing import Any
 
 from consul_cluster.basics.kubectl import Object
 
+INPUTS = "__inputs"
+"""The key under which a recorded object has its declaration."""
+
 _PULUMI = "pulumi-kubernetes"
 _NAMED_FIELDS = 3
 
@@ -28,6 +31,11 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
     subject = f"The {recorded['kind']} {place}{metadata['name']}"
     if live is None:
         return f"{subject} is missing: run pulumi up --refresh"
+    if patch := _restored_selector(recorded.get(INPUTS, {}), live):
+        return (
+            f"{subject} has a selector to which somebody has added. Pulumi does not see additions: run kubectl -n "
+            f"{metadata['namespace']} patch {recorded['kind'].lower()} {metadata['name']} --type=json -p '{patch}'"
+        )
     lost = _owned(recorded, recorded.get("__fieldManager", _PULUMI)) - _owned(live, _PULUMI)
     if not (fields := sorted(path for path in lost if not path.startswith(_BOUND))):
         return ""
@@ -40,6 +48,19 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
         f"{subject} was changed by {' and '.join(authors) or 'somebody else'}, in {', '.join(fields[:_NAMED_FIELDS])}"
         f"{more}: run {forced}pulumi up --refresh"
     )
+
+
+def _restored_selector(declared: Object, live: Object) -> str:
+    """Return the JSON patch that removes what others have added to an object's selector; nothing if they have not."""
+    for key in ("selector", "podSelector"):
+        own, found = (each.get("spec", {}).get(key) for each in (declared, live))
+        if own is not None and found and "ciphertext" not in str(own) and _keys(found) - _keys(own):
+            return json.dumps([{"op": "replace", "path": f"/spec/{key}", "value": own}])
+    return ""
+
+
+def _keys(selector: Mapping[str, Any]) -> set[str]:
+    return {*selector, *selector.get("matchLabels", ())}
 
 
 def _owned(subject: Object, manager: str) -> set[str]:

@@ -65,3 +65,10 @@ def test_a_missing_object_is_named_once():
 def test_an_object_that_cannot_be_read_is_not_missing():
     found = report({"Secret": KubectlError("forbidden")})
     assert (found.problems, found.warnings) == ([], ["Not checked: Secret. The reason: forbidden"])
+
+
+def test_an_addition_to_a_selector_gets_a_patch():
+    recorded = managed() | {"__inputs": {"spec": {"podSelector": {}}}}
+    assert drift(recorded, managed() | {"spec": {"podSelector": {}}}, "consul") == ""
+    narrowed = managed() | {"spec": {"podSelector": {"matchLabels": {"a": "b"}}}}
+    assert drift(recorded, narrowed, "consul").endswith(""""path": "/spec/podSelector", "value": {}}]'""")
