@@ -42,7 +42,7 @@ from consul_cluster.operations.status.answers import ask
 from consul_cluster.operations.status.objects import look_at_objects
 from consul_cluster.operations.status.report import as_text
 from consul_cluster.operations.status.report import status as status_of
-from consul_cluster.operations.terminal import errors_presented, require_terminal
+from consul_cluster.operations.terminal import OperationError, errors_presented, require_terminal
 
 WATCH_SECONDS = 5
 
@@ -108,7 +108,14 @@ def _print_status(stack: str, component: str | None, namespace: str | None, *, j
     with errors_presented(), ThreadPoolExecutor() as pool:
         cluster = cluster_of(stack, component, namespace)
         objects = pool.submit(look_at_objects, cluster)
-        found = status_of(cluster, ask(stack, cluster), datetime.now(UTC), objects.result())
+        try:
+            answers = ask(stack, cluster)
+        except OperationError:
+            # Without pods, or with a CA certificate that somebody has changed, the cluster looks like another one.
+            if (report := objects.result()).recognized and report.problems:
+                raise OperationError("\n- ".join(["The agents cannot be asked. Problems:", *report.problems])) from None
+            raise
+        found = status_of(cluster, answers, datetime.now(UTC), objects.result())
     if json:
         print(found.model_dump_json(by_alias=True, indent=None if watch else 2), flush=True)
     else:

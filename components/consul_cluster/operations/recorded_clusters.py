@@ -14,7 +14,7 @@ from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import MARK_SUFFIX, Mark
 from consul_cluster.changes.stack_state import STASH_TYPE
-from consul_cluster.operations.status.drift import INPUTS
+from consul_cluster.operations.status.drift import IGNORED, INPUTS
 from consul_cluster.operations.terminal import OperationError, run
 from consul_cluster.settings.generations import generation_name
 from consul_cluster.trust.given_ca import given_cas
@@ -120,7 +120,7 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
                 children[_JOB_TYPE].get(naming.acl, {}).get("inputs"),
                 [*children[_DEPLOYMENT_TYPE]],
                 [
-                    {**each["outputs"], INPUTS: each["inputs"]}
+                    {**each["outputs"], INPUTS: each["inputs"], IGNORED: each.get("ignoreChanges", ())}
                     for each in resources
                     if each.get("parent") == urn and _is_lasting(each)
                 ],

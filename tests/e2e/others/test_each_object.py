@@ -1,9 +1,10 @@
 """Each object of a stack is deleted, changed by hand, and changed by admission. The cases come from its state."""
 
-import base64
 import json
 import re
 import shlex
+from base64 import b64decode, b64encode
+from unittest import mock
 
 import pytest
 
@@ -71,7 +72,7 @@ def contents(consul, subject):
     live = json.loads(consul.kubectl("get", reference(subject), "--output=json"))
     kept = {key: value for key, value in live.items() if key not in ("metadata", "status")}
     # Nobody can edit the data of an immutable object, and that of consul-health changes whenever the checks run.
-    kept = {"immutable": True} if live.get("immutable") else kept
+    kept = {"kind": live["kind"], "immutable": True} if live.get("immutable") else kept
     return kept | {"labels": live["metadata"]["labels"]}
 
 
@@ -94,11 +95,20 @@ def test_each_deleted_object_is_named_and_restored(stack, consul, subtests):
 
 
 def edit_of(subject):
-    if subject["kind"] in ("ConfigMap", "Secret") and not subject.get("immutable"):
-        text = json.dumps({"advertise_addr": "192.0.2.1"})
-        value = base64.b64encode(text.encode()).decode() if subject["kind"] == "Secret" else text
-        return {"data": dict.fromkeys(subject["data"], value)}
+    if subject["kind"] == "Secret" and "data" in subject:
+        # The kubelet would give broken files to the agents, and take up to 90 s to replace them again.
+        return {"data": {key: b64encode(b64decode(value) + b"\n").decode() for key, value in subject["data"].items()}}
+    if subject["kind"] == "ConfigMap" and "data" in subject:
+        return {"data": dict.fromkeys(subject["data"], json.dumps({"advertise_addr": "192.0.2.1"}))}
     return BY_HAND.get(subject["kind"], OTHER_LABEL)
+
+
+def restore_selectors(consul, found):
+    """Run the commands that the status has advised for selectors, and return their number."""
+    commands = re.findall(r"has a selector to which .* run kubectl (.*)", found)
+    for command in commands:
+        consul.kubectl(*shlex.split(command))
+    return len(commands)
 
 
 @pytest.mark.timeout(1800)
@@ -121,7 +131,12 @@ def check_edits(stack, consul, kind):
         for name, each in subjects.items()
         if not re.search(f"{kind} {each['metadata']['name']} (was changed by|has a selector)", found)
     ] == []
-    stack.up()
+    # The selector of consul-deny is empty, so any change adds to it.
+    assert restore_selectors(consul, found) == (kind == "NetworkPolicy")
+    # With a preview, and with force only if the status advises it.
+    forced = {"PULUMI_K8S_ENABLE_PATCH_FORCE": "true"} if "PULUMI_K8S_ENABLE_PATCH_FORCE=true" in found else {}
+    with mock.patch.dict(stack.environment, forced):
+        stack.pulumi("up", "--yes")
     restored = objects(stack)
     # The comparison would print the Secrets.
     assert [name for name in subjects if contents(consul, restored[name]) != before[name]] == []
@@ -137,19 +152,14 @@ def test_the_advised_commands_remove_what_was_added_to_selectors(stack, consul):
         patch(consul, reference(subject), json.loads(added))
     # The update neither repairs nor hides it.
     stack.up()
-    commands = re.findall(r"has a selector to which .* run kubectl (.*)", problems(stack))
-    assert len(commands) == len(subjects)
-    for command in commands:
-        consul.kubectl(*shlex.split(command))
+    assert restore_selectors(consul, problems(stack)) == len(subjects)
     assert [contents(consul, each) for each in subjects] == before
     stack.up()
 
 
 def test_the_advised_command_takes_fields_back_from_another_program(stack, consul, monkeypatch):
     patch(consul, "service/consul-dns", BY_HAND["Service"], "--field-manager=dashboard")
-    assert "consul-dns was changed by dashboard, in spec.selector: run PULUMI_K8S_ENABLE_PATCH_FORCE=true" in problems(
-        stack
-    )
+    assert re.search("consul-dns was changed by dashboard, in spec.selector.*: run PULUMI_K8S_ENABLE_", problems(stack))
     monkeypatch.setitem(stack.environment, "PULUMI_K8S_ENABLE_PATCH_FORCE", "true")
     stack.up()
 

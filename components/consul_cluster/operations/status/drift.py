@@ -1,8 +1,8 @@
 """Compare the objects in a stack's state with those in Kubernetes. Pure.
 
-Whoever changes or removes a field takes it from its field manager. So the fields that Pulumi has lost are those that
-others have changed. This needs no value of a Secret, and ignores what admission rewrites in each of Pulumi's requests:
-https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
+A declared field has changed if its value differs from that in the state, which includes what admission rewrites in each
+of Pulumi's requests. Secret values are encrypted in the state. But whoever changes or removes a field also takes it
+from its field manager: https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
 """
 
 import json
@@ -10,12 +10,17 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from consul_cluster.basics.kubectl import Object
+from consul_cluster.kubernetes.annotations import PATCH_FORCE
 
 INPUTS = "__inputs"
-"""The key under which a recorded object has its declaration."""
+IGNORED = "__ignoreChanges"
+"""The keys under which a recorded object has its declaration, and the paths that Pulumi leaves to others."""
 
 _PULUMI = "pulumi-kubernetes"
 _NAMED_FIELDS = 3
+
+# The key of an encrypted value in the state.
+_SECRET = "ciphertext"  # noqa: S105 - a key
 
 # Kubernetes completes this field when it binds the volume.
 _BOUND = "spec.claimRef"
@@ -36,25 +41,40 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
             f"{subject} has a selector to which somebody has added. Pulumi does not see additions: run kubectl -n "
             f"{metadata['namespace']} patch {recorded['kind'].lower()} {metadata['name']} --type=json -p '{patch}'"
         )
+    declared = recorded.get(INPUTS, {})
     lost = _owned(recorded, recorded.get("__fieldManager", _PULUMI)) - _owned(live, _PULUMI)
-    if not (fields := sorted(path for path in lost if not path.startswith(_BOUND))):
+    changed = lost or {path.removeprefix(".") for path in _other_values(declared, recorded, live, "")}
+    if not (fields := sorted(path for path in changed if not path.startswith((_BOUND, *recorded.get(IGNORED, ()))))):
         return ""
-    managers = [entry["manager"] for entry in live["metadata"].get("managedFields", ())]
-    authors = sorted({manager for manager in managers if lost & _owned(live, manager)})
+    managers = {entry["manager"] for entry in live["metadata"].get("managedFields", ())}
+    authors = sorted(
+        manager
+        for manager in managers
+        if not manager.startswith(_PULUMI) and any(each.startswith((*_owned(live, manager),)) for each in fields)
+    )
     more = f" and {len(fields) - _NAMED_FIELDS} more fields" * (len(fields) > _NAMED_FIELDS)
-    # Pulumi takes fields back from kubectl, but reports a conflict with other programs.
-    forced = "PULUMI_K8S_ENABLE_PATCH_FORCE=true " * any(not author.startswith("kubectl") for author in authors)
+    # Without force, Pulumi's preview reports a conflict with the field's new manager.
+    is_forced = PATCH_FORCE.keys() <= declared.get("metadata", {}).get("annotations", {}).keys()
     return (
         f"{subject} was changed by {' and '.join(authors) or 'somebody else'}, in {', '.join(fields[:_NAMED_FIELDS])}"
-        f"{more}: run {forced}pulumi up --refresh"
+        f"{more}: run {'' if is_forced else 'PULUMI_K8S_ENABLE_PATCH_FORCE=true '}pulumi up --refresh"
     )
+
+
+def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterator[str]:
+    """Yield the declared paths at which the live value is not the recorded one, except those with a secret."""
+    if all(isinstance(each, dict) for each in (declared, recorded, live)) and _SECRET not in recorded:
+        for key in declared:
+            yield from _other_values(declared[key], recorded.get(key), live.get(key), f"{path}.{key}")
+    elif recorded != live and _SECRET not in str(recorded):
+        yield path
 
 
 def _restored_selector(declared: Object, live: Object) -> str:
     """Return the JSON patch that removes what others have added to an object's selector; nothing if they have not."""
     for key in ("selector", "podSelector"):
         own, found = (each.get("spec", {}).get(key) for each in (declared, live))
-        if own is not None and found and "ciphertext" not in str(own) and _keys(found) - _keys(own):
+        if own is not None and found and _SECRET not in str(own) and _keys(found) - _keys(own):
             return json.dumps([{"op": "replace", "path": f"/spec/{key}", "value": own}])
     return ""
 

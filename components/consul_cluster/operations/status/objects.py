@@ -26,6 +26,8 @@ class ObjectReport:
     problems: Sequence[str] = ()
     warnings: Sequence[str] = ()
     blocks_restart: bool = False
+    recognized: bool = False
+    """Whether an object has the UID that the state has, so that this is the stack's cluster."""
     addresses: Mapping[str, str] = field(default_factory=dict[str, str])
 
 
@@ -68,6 +70,9 @@ def object_report(
         warnings=[
             *filter(None, (*(each.text for each in found if not each.certain), not_checked(answers), around.unchecked))
         ],
+        recognized=any(
+            each["metadata"].get("uid") == live[_key(each)]["metadata"]["uid"] for each in read if _key(each) in live
+        ),
         blocks_restart=any(each.certain for each in blocking),
         addresses={} if moves or cluster.settings.get("serverAddresses") else service_addresses(objects),
     )

@@ -59,7 +59,7 @@ def test_a_missing_object_is_named_once():
         "The Secret consul is missing: run pulumi up --refresh",
         "The ConfigMap consul-formed is missing: run pulumi up --refresh",
     ]
-    assert found.blocks_restart
+    assert (found.blocks_restart, found.recognized) == (True, True)
 
 
 def test_an_object_that_cannot_be_read_is_not_missing():
@@ -72,3 +72,14 @@ def test_an_addition_to_a_selector_gets_a_patch():
     assert drift(recorded, managed() | {"spec": {"podSelector": {}}}, "consul") == ""
     narrowed = managed() | {"spec": {"podSelector": {"matchLabels": {"a": "b"}}}}
     assert drift(recorded, narrowed, "consul").endswith(""""path": "/spec/podSelector", "value": {}}]'""")
+
+
+def test_a_field_that_pulumi_no_longer_owns_is_compared_by_value():
+    def service(selector, **managers):
+        return managed(**managers) | {"spec": {"selector": {"a": selector}, "type": selector}, "data": "plain"}
+
+    recorded = service("b") | {"data": {"ciphertext": "x"}, "__inputs": {"spec": {"selector": {"a": "b"}}, "data": {}}}
+    assert drift(recorded, service("b"), "consul") == ""
+    changed = service("c", lens={"f:spec": {"f:selector": {}}})
+    assert "was changed by lens, in spec.selector.a: run" in drift(recorded, changed, "consul")
+    assert drift(recorded | {"__ignoreChanges": ["spec.selector"]}, changed, "consul") == ""
