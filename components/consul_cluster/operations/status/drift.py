@@ -66,6 +66,10 @@ def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterato
     if all(isinstance(each, dict) for each in (declared, recorded, live)) and _SECRET not in recorded:
         for key in declared:
             yield from _other_values(declared[key], recorded.get(key), live.get(key), f"{path}.{key}")
+    # The state omits null values, which the items of a list may have.
+    elif all(isinstance(each, list) for each in (declared, recorded, live)) and len(recorded) == len(live):
+        for index, items in enumerate(zip(declared, recorded, live, strict=False)):
+            yield from _other_values(*items, f"{path}[{index}]")
     elif recorded != live and _SECRET not in str(recorded):
         yield path
 

@@ -68,7 +68,7 @@ def test_an_object_that_cannot_be_read_is_not_missing():
 
 
 def test_an_addition_to_a_selector_gets_a_patch():
-    recorded = managed() | {"__inputs": {"spec": {"podSelector": {}}}}
+    recorded = managed() | {"spec": {"podSelector": {}}, "__inputs": {"spec": {"podSelector": {}}}}
     assert drift(recorded, managed() | {"spec": {"podSelector": {}}}, "consul") == ""
     narrowed = managed() | {"spec": {"podSelector": {"matchLabels": {"a": "b"}}}}
     assert drift(recorded, narrowed, "consul").endswith(""""path": "/spec/podSelector", "value": {}}]'""")
@@ -83,3 +83,9 @@ def test_a_field_that_pulumi_no_longer_owns_is_compared_by_value():
     changed = service("c", lens={"f:spec": {"f:selector": {}}})
     assert "was changed by lens, in spec.selector.a: run" in drift(recorded, changed, "consul")
     assert drift(recorded | {"__ignoreChanges": ["spec.selector"]}, changed, "consul") == ""
+
+
+def test_a_null_in_a_list_is_no_change():
+    recorded = managed() | {"items": [{"a": 1.0}], "__inputs": {"items": [{"a": 1}]}}
+    assert drift(recorded, managed() | {"items": [{"a": 1, "creationTimestamp": None}]}, "consul") == ""
+    assert "in items[0].a" in drift(recorded, managed() | {"items": [{"a": 2}]}, "consul")
