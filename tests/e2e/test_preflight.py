@@ -156,7 +156,8 @@ def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, cons
     consul.kubectl("create", "quota", "team", "--hard=limits.cpu=100")
     with stack.configured(stack.settings | {"image": image}), stack.updating():
         try:
-            wait_until_named(stack, "warning: FailedCreate: .*failed quota: team: must specify limits.cpu")
+            # Pulumi itself prints the refusal at once, but without the remedy.
+            wait_until_named(stack, "warning: FailedCreate: .*failed quota: team: must specify limits.cpu.*Set limits")
             wait_for_status("Set limits.cpu in serverResources and clientResources")
         finally:
             consul.kubectl("delete", "quota", "team")
