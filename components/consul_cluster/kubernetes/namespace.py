@@ -160,9 +160,10 @@ def refuse_unknown(cluster: Cluster, secrets: Sequence[Secret]) -> Cluster:
     that exists. This check is for previews, and for updates in which `refuse_takeover` gets no answer.
     """
     if cluster.update.filled_secrets or cluster.update.adopts:
+        if cluster.settings.create_namespace:
+            return cluster
         # In a namespace of others, nothing may change before the hook of `not_replaced` has run.
-        first = () if cluster.settings.create_namespace else secrets
-        return replace(cluster, namespace=known_after(first, cluster.namespace)) if first else cluster
+        return replace(cluster, namespace=known_after(secrets, cluster.namespace))
 
     async def check() -> None:
         # Without a cluster, a preview does not know the data. Then `value_of` returns None; `apply` would not run.

@@ -68,7 +68,8 @@ def obstacles(servers: Object, around: Surroundings) -> Iterator[Finding]:
     """Yield why a pod of the StatefulSet `servers` could not start in place of one that runs. Pure."""
     yield from deleted_storage(servers, around.objects)
     yield from detached_pods(servers, around.objects)
-    for pod in _old_pods(servers, around.objects):
+    old_pods = _old_pods(servers, around.objects)
+    for pod in old_pods:
         # The controller that has set a finalizer may remove it in time.
         if held := held_by_finalizer(pod):
             yield Finding(held, certain=is_being_deleted(pod), server=pod["metadata"]["name"])
@@ -87,7 +88,7 @@ def obstacles(servers: Object, around: Surroundings) -> Iterator[Finding]:
             certain=around.trial.certain,
             missing=gone[1] if gone else "",
         )
-    old_pods, new = _old_pods(servers, around.objects), around.trial.pod or servers["spec"]["template"]
+    new = around.trial.pod or servers["spec"]["template"]
     quotas = [
         quota
         for name, quota in by_name(around.objects, "ResourceQuota").items()

@@ -152,9 +152,8 @@ def _check_others(stack: str, cluster: RecordedCluster, server: Server) -> Serve
     if ready:
         other = replace(server, pod=ready[0])
         check_context(stack, cluster, other.run(CA_CERTIFICATES))
-        if not (
-            problem := quorum_problem(server.pod, [*other.call("operator/autopilot/state")["Servers"].values()], ready)
-        ):
+        members = [*other.call("operator/autopilot/state")["Servers"].values()]
+        if not (problem := quorum_problem(server.pod, members, ready)):
             return other
     raise OperationError(
         f"{problem}. Nothing was changed. Bring the other servers back first: see consul-cluster status {stack}. If "
