@@ -146,7 +146,7 @@ config:
     description: Whether Consul's ACLs deny what no token allows
     default: true
   clientNamespaces:
-    description: The namespaces whose pods may call the clients and query Consul's DNS
+    description: The namespaces whose pods may connect to the clients and query Consul's DNS
     default: []
   serviceTokens:
     description: 'The services of other projects: each gets a token that may register it. If a service has several entries, such as `web/2` and `web`, the output has the token of the first one'
@@ -158,10 +158,10 @@ config:
     description: The tokens of other programs, by name, each with its rules, and with the ServiceAccounts whose pods may log in for a token with these rules
     default: {}
   dnsAddresses:
-    description: The addresses at which the cluster's pods may call port 53, besides the pods in kube-system and 169.254.20.10. Without them, the pods may call this port at any address
+    description: The addresses at which the cluster's pods may reach port 53, besides the pods in kube-system and 169.254.20.10. Without them, the pods may reach this port at any address
     default: []
   nodeAddresses:
-    description: The nodes' addresses. Set them if the ingress controller, Prometheus or a DNS cache uses the host network. Every program in the host network can then call the ports that are open to them
+    description: The nodes' addresses. Set them if the ingress controller, Prometheus or a DNS cache uses the host network. Every program in the host network can then connect to the ports that are open to them
     default: []
   checkAddresses:
     description: The addresses outside clientNamespaces whose health the clients may check, at any port
@@ -191,7 +191,7 @@ config:
     default: {}
   ingressNamespace:
     type: string
-    description: The namespace of the ingress controller's pods, which may call the servers' HTTPS port
+    description: The namespace of the ingress controller's pods, which may connect to the servers' HTTPS port
     default: ''
   ingressTlsSecret:
     type: string
@@ -202,7 +202,7 @@ config:
     default: false
   uiServiceType:
     type: string
-    description: The type of the web UI's Service. With NodePort or LoadBalancer, anybody may call the servers' HTTPS port
+    description: The type of the web UI's Service. With NodePort or LoadBalancer, anybody may connect to the servers' HTTPS port
     default: ClusterIP
   priority:
     description: The priority of the cluster's pods. The stack creates a PriorityClass with this value
@@ -307,7 +307,7 @@ config:
     default: {}
   chartNamespace:
     type: string
-    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and it gets a Secret with the CA certificate and a token that may change ACLs, which `serviceKeys` rotates
+    description: The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may connect to the servers, and it gets a Secret with the CA certificate and a token that may change ACLs, which `serviceKeys` rotates
     default: ''
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing and `createNamespace` is true, and gets a NetworkPolicy that closes such pods except for their Envoy
@@ -333,7 +333,7 @@ config:
     description: The time over which the Envoys of a lost or restarted server connect to the other servers. Set it to 2 for every 100 pods in the mesh. A deleted pod keeps serving for this time plus 6 s, but for at most half of its grace period
     default: 1
   intentions:
-    description: Which services may call a service through the mesh. All other calls are denied
+    description: Which services may connect to a service through the mesh. All other traffic is denied
     default: {}
   configEntries:
     description: Consul's config entries, such as service defaults, resolvers, splitters and routers
@@ -347,7 +347,7 @@ config:
     default: none
   monitoringNamespace:
     type: string
-    description: The namespace of Prometheus' pods, which may call the agents' HTTPS port
+    description: The namespace of Prometheus' pods, which may connect to the agents' HTTPS port
     default: ''
   teamRules:
     description: Whether ConfigMaps with the label `consul-cluster/rules` in `meshNamespaces` carry intentions and other config entries, for the services that `serviceLogins` reserves for their namespace
@@ -366,10 +366,10 @@ config:
     description: After how many seconds without a connection to a peer its instances count as unhealthy here. With 0, they keep their last status
     default: 0
   apiGateways:
-    description: The gateways that route calls from outside into the mesh. Each gets the intentions for its routes
+    description: The gateways that route traffic from outside into the mesh. Each gets the intentions for its routes
     default: {}
   terminatingGateway:
-    description: The services outside the mesh that pods in it may call, through a gateway that checks intentions
+    description: The services outside the mesh that its pods may connect to, through a gateway that checks intentions
     default: {}
   meshGatewayAddress:
     type: string

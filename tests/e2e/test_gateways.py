@@ -128,7 +128,7 @@ def test_routes_lead_by_host_and_path(gated: Stack, mesh: Consul) -> None:
 def test_the_terminating_gateway_verifies_tls_and_follows_intentions(scene: Scene, mesh: Consul) -> None:
     assert status(mesh, "secure:7000/health") == "200"
     assert "1 of the 1 instances of secure" in explained(scene.stack, "terminating_gateway")
-    assert "must call legacy at legacy:7000" in explained(scene.stack, "mesh/caller", "legacy")
+    assert "must connect to legacy at legacy:7000" in explained(scene.stack, "mesh/caller", "legacy")
     links = LINKS | {"secure": LINKS["secure"] | {"serverName": "other.test"}}
     before, pods = scene.stack.settings, scene.consul.kubectl("get", "pods", "--selector=consul-cluster/mesh", "-oname")
     scene.update(terminatingGateway=links, intentions=before["intentions"] | {"legacy": []})

@@ -38,7 +38,7 @@ def test_each_name_leads_through_envoy_also_at_a_shared_port(stack: Stack, mesh:
             assert call(mesh, "caller", name) == "db\n"
         assert call(mesh, "caller", "cart.billing.svc.cluster.local") == "cart\n"
         assert "resolv" in call(mesh, "caller", "cart").lower()
-        assert "must call cart at cart.billing.svc:80" in explained(stack, "mesh/caller", "cart")
+        assert "must connect to cart at cart.billing.svc:80" in explained(stack, "mesh/caller", "cart")
 
 
 @pytest.mark.parametrize(

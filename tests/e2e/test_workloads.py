@@ -172,7 +172,7 @@ def test_the_manuals_entries_reach_one_member_of_a_stateful_set(stack: Stack, me
     with running(mesh, account("db"), members):
         wait_for("both members", lambda: healthy_proxies(consul, "db") == ["db-0", "db-1"])
         wait_for("answers of the first member alone", lambda: answers(mesh, "db-0") == {"db-0"})
-        assert "caller => db allows the call" in explained(stack, "mesh/caller", "db-0")
+        assert "caller => db allows the connection" in explained(stack, "mesh/caller", "db-0")
         assert "What to do: Add db-0:PORT" in explained(stack, "mesh/db-1", "db-0", check=False)
 
 
@@ -223,11 +223,11 @@ def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, con
         assert failed("default/default") == "FAIL sidecar the namespace default is not in clientNamespaces"
         assert failed("mesh/closed").startswith("FAIL login the pod has no token")
         mesh.kubectl("wait", "--for=condition=Ready=false", "pod/command")
-        assert failed("mesh/command").endswith("gets calls, but Kubernetes says: Running, not ready")
-        assert failed("mesh/caller") == "FAIL check the pod has no port, and takes no calls"
+        assert failed("mesh/command").endswith("gets traffic, but Kubernetes says: Running, not ready")
+        assert failed("mesh/caller") == "FAIL check the pod has no port, and accepts no connections"
         assert failed("mesh/caller", "other").startswith("FAIL upstream other is not in the annotation")
         assert "Check the name: other has no healthy instance" in explained(stack, "mesh/caller", "other", check=False)
-        assert failed("mesh/caller", "closed") == "FAIL intention no intention allows caller to call closed"
+        assert failed("mesh/caller", "closed") == "FAIL intention no intention allows caller to connect to closed"
         assert failed("mesh/caller", "slow").startswith("FAIL endpoints 0 of the 0 instances of slow")
     assert "There is no pod mesh/api" in explained(stack, "mesh/api", check=False)
 

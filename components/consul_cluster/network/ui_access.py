@@ -46,7 +46,7 @@ def announce_ui(
 def way_to_ui(naming: Naming, settings: CoreSettings, obstacle: str, context: str = "") -> str:
     """Return the message. `obstacle` is why the Ingress does not work, and `context` that of the provider. Pure."""
     kubectl = f"kubectl {f'--context {context} ' if context else ''}-n {naming.namespace}"
-    lines = [f"The Ingress at {settings.ui_url} does not lead to the web UI: {obstacle}"] if obstacle else []
+    lines = [f"The Ingress at {settings.ui_url} does not route to the web UI: {obstacle}"] if obstacle else []
     if settings.exposes_ui_service:
         lines.append(
             f"The web UI has a {settings.ui_service_type} for HTTPS. This command shows its address and port: "

@@ -246,11 +246,11 @@ def recover(
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
-    """Bring the cluster back after the disks of a majority of the servers, or of all, are gone for good.
+    """Recover the cluster after a majority of the servers, or all of them, have permanently lost their disks.
 
     The command first shows what each server has. The server with the most recent data forms a new cluster, and the
     others join it. If no server has data, the servers form a new cluster with the data of the last snapshot. All
-    servers must answer, so replace lost nodes and volumes before. The command changes nothing if the servers have a
+    servers must answer, so replace lost nodes and volumes first. The command changes nothing if the servers have a
     leader, or could elect one. Run it in the directory of the stack's program.
     """
     with errors_presented():

@@ -24,7 +24,7 @@ def maint(
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
-    """Begin or end the maintenance of a pod in the mesh. In maintenance, the pod gets no calls."""
+    """Begin or end the maintenance of a pod in the mesh. In maintenance, the pod gets no traffic."""
     place = re.fullmatch(f"({LABEL})/(?:pods?/)?(?P<name>[a-z0-9][-.a-z0-9]*)", pod.strip())
     if not place:
         raise typer.BadParameter(f"{pod!r} cannot be used; allowed: a namespace and a pod, such as shop/web-0")

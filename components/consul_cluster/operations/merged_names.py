@@ -49,7 +49,7 @@ def judge_name(name: str, namespaces: Collection[str], settings: Mapping[str, An
     if not is_merged(name, namespaces, name_owners(logins), external=external):
         return f"{text}, as serviceLogins declares", ""
     owners = ", ".join(f"{namespace}/{name}" for namespace in sorted(namespaces))
-    return f"{text}, so a call may reach any of them", (
+    return f"{text}, so a request may reach any of them", (
         f"If they are one service, add {owners} to the setting serviceLogins. Otherwise give each its own name: "
         "docs/how-to/addons/applications.md, Who may use a name"
     )

@@ -1,4 +1,4 @@
-"""The settings of ACLs and of the pods that may call Consul: their namespaces, tokens and logins. Pure."""
+"""The settings of ACLs and of the pods that may use Consul: their namespaces, tokens and logins. Pure."""
 
 import re
 from collections.abc import Iterator
@@ -46,7 +46,7 @@ AccessTokens = dict[Label, AccessToken]
 
 
 class AccessSettings(Topic):
-    """The settings of ACLs and of the pods that may call Consul."""
+    """The settings of ACLs and of the pods that may use Consul."""
 
     acl_enabled: Annotated[
         bool,
@@ -59,7 +59,7 @@ class AccessSettings(Topic):
     client_namespaces: Annotated[
         tuple[Label, ...],
         Setting(
-            purpose="The namespaces whose pods may call the clients and query Consul's DNS",
+            purpose="The namespaces whose pods may connect to the clients and query Consul's DNS",
             allowed="a list of namespace names",
             change=IN_PLACE,
         ),

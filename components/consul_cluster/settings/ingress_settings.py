@@ -67,7 +67,7 @@ class IngressSettings(Topic):
     ingress_namespace: Annotated[
         OptionalLabel,
         Setting(
-            purpose="The namespace of the ingress controller's pods, which may call the servers' HTTPS port",
+            purpose="The namespace of the ingress controller's pods, which may connect to the servers' HTTPS port",
             allowed="a namespace name, or empty if the ingress controller's pods use the host network: any caller may "
             "then reach the servers' HTTPS port, unless nodeAddresses is set",
             change=IN_PLACE,
@@ -93,8 +93,8 @@ class IngressSettings(Topic):
     ui_service_type: Annotated[
         Literal["ClusterIP", "NodePort", "LoadBalancer"],
         Setting(
-            purpose="The type of the web UI's Service. With NodePort or LoadBalancer, anybody may call the servers' "
-            "HTTPS port",
+            purpose="The type of the web UI's Service. With NodePort or LoadBalancer, anybody may connect to the "
+            "servers' HTTPS port",
             allowed="ClusterIP, NodePort or LoadBalancer; in production ClusterIP",
             change=IN_PLACE,
         ),
@@ -107,7 +107,7 @@ class IngressSettings(Topic):
 
     @property
     def exposes_ui_service(self) -> bool:
-        """Return whether the web UI's Service can be called from outside Kubernetes."""
+        """Return whether the web UI's Service can be reached from outside Kubernetes."""
         return self.ui_service_type != "ClusterIP"
 
     @property

@@ -50,8 +50,8 @@ class NetworkSettings(Topic):
     dns_addresses: Annotated[
         Addresses,
         Setting(
-            purpose="The addresses at which the cluster's pods may call port 53, besides the pods in kube-system and "
-            "169.254.20.10. Without them, the pods may call this port at any address",
+            purpose="The addresses at which the cluster's pods may reach port 53, besides the pods in kube-system and "
+            "169.254.20.10. Without them, the pods may reach this port at any address",
             allowed="a list of IP addresses, or empty",
             change=IN_PLACE,
         ),
@@ -60,7 +60,7 @@ class NetworkSettings(Topic):
         AddressRanges,
         Setting(
             purpose="The nodes' addresses. Set them if the ingress controller, Prometheus or a DNS cache uses the host "
-            "network. Every program in the host network can then call the ports that are open to them",
+            "network. Every program in the host network can then connect to the ports that are open to them",
             allowed="a list of CIDRs, such as [10.0.0.0/16]",
             change=IN_PLACE,
         ),

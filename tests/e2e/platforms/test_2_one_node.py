@@ -88,7 +88,7 @@ def test_a_new_clone_needs_only_pulumi_up(first):
 
 def test_the_printed_command_leads_to_the_ui(first):
     clone, said = first
-    assert "The Ingress at https://consul.localhost:18443 does not lead to the web UI" in said
+    assert "The Ingress at https://consul.localhost:18443 does not route to the web UI" in said
     url, command = re.search(r"The web UI: (\S+), while this command runs: (kubectl .*? 8501)", said).groups()
     trust = ssl.create_default_context(cadata=clone.consul().secret("consul")["ca.pem"])
     with subprocess.Popen(command.split(), env=clone.environment, stdout=subprocess.PIPE, text=True) as forward:

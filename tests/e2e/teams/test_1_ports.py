@@ -91,7 +91,7 @@ def test_a_port_stays_open_while_its_callers_join(stack, mesh):
     joining = site("db", mesh="true", port="http", **{"open-ports": "http"})
     with running(mesh, account("db"), account("late"), joining, site("late", port="http")):
         assert call(mesh, "late", f"{one_of(mesh, 'db')['status']['podIP']}:8080") == "db\n"
-        assert "only its open ports [8080]" in explained(stack, "mesh/late", "db")
+        assert "only to its open ports [8080]" in explained(stack, "mesh/late", "db")
         mesh.kubectl("apply", "--filename=-", stdin=json.dumps(joining))
 
 

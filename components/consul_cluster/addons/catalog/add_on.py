@@ -105,7 +105,7 @@ def _merged_name_alert(naming: Naming) -> dict[str, Any]:
         f"count({looked_up(naming, MERGED_LOOKUP)})",
         minutes=5,
         severity="warning",
-        summary="a namespace uses the service name of another one, or of externalServices, so calls reach either",
+        summary="a namespace uses the service name of another one, or of externalServices, so traffic reaches either",
         action="`consul-cluster status` names the service. Rename it, or list its owners in serviceLogins.",
         page="commands/catalog/services",
     )

@@ -215,5 +215,5 @@ def warnings() -> Iterator[Part]:
     yield rule(
         "!variables.hasPort || variables.meshed || variables.check.trim() != '' || size(variables.unfollowed) == 0",
         "'Consul cannot follow the readiness probe of the container ' + string(variables.unfollowed[0].name) + ', "
-        f"which has a command or a host, so the pod gets calls while it is not ready. Set the annotation {CHECK}'",
+        f"which has a command or a host, so the pod gets traffic while it is not ready. Set the annotation {CHECK}'",
     )

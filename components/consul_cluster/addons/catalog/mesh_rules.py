@@ -185,8 +185,8 @@ def _local_upstream_errors(naming: Naming) -> Iterator[Part]:
         || (variables.transparent || size(variables.localItems) > 0) && size(variables.localItems) <= {_MOST_UPSTREAMS}
           && variables.localFormed && variables.localPortsFree
         """,
-        f"true, false, {TRANSPARENT}, or at most {_MOST_UPSTREAMS} services that the pod calls, each with its own port "
-        f"at 127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, "
+        f"true, false, {TRANSPARENT}, or at most {_MOST_UPSTREAMS} services that the pod connects to, each with its "
+        f"own port at 127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, "
         f"{STATUS_PORT} or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
 
@@ -221,8 +221,8 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Part]:
         && size(variables.namedUpstreams) + size(variables.localUpstreams) <= {_MOST_UPSTREAMS}
         && variables.namedUsable && variables.namedDistinct
         """,
-        "the names and ports that the application calls, such as db:5432, api:80, cart.billing:80: SERVICE:PORT or "
-        f"SERVICE.NAMESPACE:PORT. A service is here or in {MESH}, with one name, and once for each of its ports; "
+        "the names and ports that the application connects to, such as db:5432, api:80, cart.billing:80: SERVICE:PORT "
+        f"or SERVICE.NAMESPACE:PORT. A service is here or in {MESH}, with one name, and once for each of its ports; "
         f"at most {_MOST_UPSTREAMS} in all. "
         f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
@@ -245,8 +245,8 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Part]:
         request.kind.kind != 'Pod' || size(variables.givenAliases) == 0
         || sets.equivalent(variables.givenAliases, variables.wantedAliases)
         """,
-        f"'hostAliases do not fit the annotation {UPSTREAMS}, so calls would reach other services. If the pod is a "
-        "copy of another, remove its aliases of 127.0.1.*, and the containers and volumes consul-*'",
+        f"'hostAliases do not fit the annotation {UPSTREAMS}, so traffic would reach other services. If the pod is "
+        "a copy of another, remove its aliases of 127.0.1.*, and the containers and volumes consul-*'",
     )
     yield from _shared_port("namedUpstreams", UPSTREAMS, "cannot be used")
 

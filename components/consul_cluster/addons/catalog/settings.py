@@ -123,7 +123,7 @@ class CatalogSettings(CoreSettings):
 
     @property
     def syncs(self) -> bool:
-        """Return whether the sync registers Services or external services."""
+        """Return whether the Service sync registers Services or external services."""
         return self.register_services or bool(self.external_services)
 
     def _conflicts(self) -> Iterator[Conflict]:

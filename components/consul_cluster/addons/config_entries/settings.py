@@ -96,7 +96,7 @@ class EntrySettings(CoreSettings):
     intentions: Annotated[
         Intentions,
         Setting(
-            purpose="Which services may call a service through the mesh. All other calls are denied",
+            purpose="Which services may connect to a service through the mesh. All other traffic is denied",
             allowed='a map from a service to the list of its callers, such as {db: [web]}; "*", in quotes, stands for '
             "all services, and west/web for web at the peer west; empty if aclEnabled is false",
             change=Change("in place, restarts no pod; removing a caller denies its new connections"),

@@ -157,14 +157,14 @@ def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:
     """Return why no service in the mesh can have a name, and what to do; or an empty string."""
     if (gateway := service.removesuffix(gateway_service(""))) != service:
         if gateway in (MESH_GATEWAY, TERMINATING_GATEWAY):
-            return "this gateway keeps the identity of its callers: write the calling service"
+            return "this gateway keeps the identity of its callers: write the service that sends the request"
         return "" if service in listed else f"apiGateways has no {gateway}: add it there, or remove it here"
     if not re.fullmatch(LABEL, service):
         return f'no service has such a name; allowed: {LABEL_ALLOWED}; or "*" for all'
     if service.endswith(_PROXY):
         return f"a proxy has the identity of its service: write {service.removesuffix(_PROXY)}"
     if service == AGENT:
-        return "Consul's servers are not in the mesh, and tokens decide who may call them: remove it"
+        return "Consul's servers are not in the mesh, and tokens decide who may use them: remove it"
     # No annotation gives these names (../catalog/annotation_rules.py), but a setting can.
     if service not in listed and re.fullmatch(f"default|{naming.reserved_services}", service):
         return (

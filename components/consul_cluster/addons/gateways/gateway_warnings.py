@@ -78,8 +78,8 @@ def _of_proxies(settings: Settings) -> Iterator[str]:
             )
         if gateway.trusted_proxies and gateway.external_traffic_policy == "Cluster":
             yield (
-                f"apiGateways.{name}.externalTrafficPolicy = Cluster: calls through a node get the node's address, so "
-                "trustedProxies cannot tell the proxy from others. Write Local"
+                f"apiGateways.{name}.externalTrafficPolicy = Cluster: requests through a node get the node's address, "
+                "so trustedProxies cannot tell the proxy from others. Write Local"
             )
 
 
@@ -90,6 +90,6 @@ def _of_links(settings: Settings, entries: ServiceEntries) -> Iterator[str]:
             yield f"terminatingGateway.{service}: {'. '.join(problem)}"
         if len(addresses) > 1 and not all(is_ip(host_and_port(address)[0]) for address in addresses):
             yield (
-                f"externalServices.{service}: the terminating gateway calls only one host name of a service, and then "
-                "none of its IP addresses. Write one host name, or only IP addresses"
+                f"externalServices.{service}: the terminating gateway connects to only one host name of a service, and "
+                "then to none of its IP addresses. Write one host name, or only IP addresses"
             )

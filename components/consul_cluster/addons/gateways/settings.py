@@ -107,7 +107,7 @@ class GatewayListener(SettingsModel):
         return self
 
     def targets(self) -> Iterator[tuple[str, str]]:
-        """Yield the place in the listener and the name of each service that gets calls."""
+        """Yield the place in the listener and the name of each service that gets traffic."""
         yield from ((f".routes[{index}].service", route.service) for index, route in enumerate(self.routes))
         if self.service:
             yield ".service", self.service
@@ -144,7 +144,7 @@ class GatewayPods(SettingsModel):
 
 
 class LinkedService(SettingsModel):
-    """How the terminating gateway calls a service: with TLS if it has the name and the CA of its certificate."""
+    """How the terminating gateway connects to a service: with TLS if it has its certificate's name and CA."""
 
     server_name: OptionalHost = ""
     ca_secret: _Secret = ""
@@ -175,7 +175,8 @@ class GatewaySettings(PeerSettings):
     api_gateways: Annotated[
         ApiGateways,
         Setting(
-            purpose="The gateways that route calls from outside into the mesh. Each gets the intentions for its routes",
+            purpose="The gateways that route traffic from outside into the mesh. Each gets the intentions for its "
+            "routes",
             allowed="a map from names to {listeners, serviceType, externalTrafficPolicy, trustedProxies}, with 1 to "
             f"{_MOST_LISTENERS} listeners: {{port, routes, tlsSecret}} for HTTP, with routes {{host, path, service, "
             "timeoutSeconds}; or {port, service, tlsSecret} for TCP. serviceType is ClusterIP, NodePort or "
@@ -187,7 +188,8 @@ class GatewaySettings(PeerSettings):
     terminating_gateway: Annotated[
         LinkedServices,
         Setting(
-            purpose="The services outside the mesh that pods in it may call, through a gateway that checks intentions",
+            purpose="The services outside the mesh that its pods may connect to, through a gateway that checks "
+            "intentions",
             allowed="a map from services to {}, or to {serverName, caSecret} for TLS. Needs meshNamespaces",
             change=Change("in place, restarts no agent; a change of Secrets replaces the gateway's pods"),
             secret=False,
@@ -217,7 +219,7 @@ class GatewaySettings(PeerSettings):
 
     @property
     def has_mesh_gateway(self) -> bool:
-        """Return whether the meshes of peers can call services here."""
+        """Return whether the meshes of peers can connect to services here."""
         return bool(self.mesh_namespaces and self.exports)
 
     @property

@@ -132,7 +132,7 @@ def _left_namespaces(settings: Settings, update: Update) -> Iterator[str]:
     if left := [each for each in update.last.values.get(_NAMESPACES, ()) if each not in settings.mesh_namespaces]:
         yield (
             f"{PROJECT}:meshNamespaces loses {', '.join(left)}: the ports of pods in the mesh open there, and the mesh "
-            "sends them no calls. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
+            "sends them no traffic. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
         )
 
 

@@ -53,7 +53,7 @@ class MeshSettings(ChartSettings, CatalogSettings):
             "and registerPods or serviceLogins",
             change=rolling(
                 "in place, for pods that are created afterwards; a rolling update for the first entry, and when the "
-                "last is removed; removing an entry ends the calls to its pods and opens their ports, and with "
+                "last is removed; removing an entry ends the traffic to its pods and opens their ports, and with "
                 "`registerPods` Kubernetes refuses new pods with the annotation"
             ),
         ),

@@ -54,7 +54,7 @@ def _quorum_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any
         severity="critical",
         summary="no server says that it leads, so that nothing can be written",
         action=f"Bring back servers until a majority of the {servers} runs: look at `kubectl -n {naming.namespace} get "
-        "pods -o wide`, their nodes and volumes. If most disks are gone for good, run `consul-cluster recover`.",
+        "pods -o wide`, their nodes and volumes. If most disks are lost permanently, run `consul-cluster recover`.",
         page="docs/manage/disaster-recovery",
     )
     if servers == 1:

@@ -23,7 +23,7 @@ class MonitoringSettings(CoreSettings):
     monitoring_namespace: Annotated[
         OptionalLabel,
         Setting(
-            purpose="The namespace of Prometheus' pods, which may call the agents' HTTPS port",
+            purpose="The namespace of Prometheus' pods, which may connect to the agents' HTTPS port",
             allowed="a namespace name; required if monitoring is not none",
             change=IN_PLACE,
         ),

@@ -16,8 +16,8 @@ class ChartSettings(CoreSettings):
     chart_namespace: Annotated[
         OptionalLabel,
         Setting(
-            purpose="The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may call the servers, and "
-            "it gets a Secret with the CA certificate and a token that may change ACLs, "
+            purpose="The namespace of HashiCorp's Helm chart, for the Gateway API. Its pods may connect to the "
+            "servers, and it gets a Secret with the CA certificate and a token that may change ACLs, "
             "which `serviceKeys` rotates",
             allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
             change=rolling(

@@ -120,7 +120,7 @@ refuse_crashes() {
     local found
     found=$(each_agent crash)
     case $found in *" has crashed, "*) ;; *) echo "$found"; return ;; esac
-    printf '%s\n' "$found" "kubectl logs --previous POD shows why. Take the change back, and run pulumi up." \
+    printf '%s\n' "$found" "kubectl logs --previous POD shows why. Roll back the change, and run pulumi up." \
         "If the crash had another cause, keep the change: delete the pod or wait for $((ROLLOUT_SECONDS / 60)) minutes, then run pulumi up."
     return "$REFUSED"
 }
@@ -142,7 +142,7 @@ rotate_keys() {
         "DELETE \((($pool.Keys | keys) - .)[]) removed from")' | while read -r method key state; do
         # An agent that was away would keep the old keys, and could not join any more.
         [ -z "$away" ] ||
-            fail "The gossip keys cannot change while these agents are away. Start them, or remove them from outsideAgents: $away"
+            fail "The gossip keys cannot change while these agents are down. Start them, or remove them from outsideAgents: $away"
         send "$method" "$KEYRING_PATH" "$(echo "$key" | jq --raw-input '{Key: .}')" --max-time 30
         echo "The gossip key with the fingerprint $(fingerprint "$key") is not $state every member"
     done

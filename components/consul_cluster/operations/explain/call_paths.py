@@ -48,7 +48,7 @@ def ports_step(facts: Facts, upstream: Upstream) -> tuple[str, str] | None:
     name, listed = upstream.name, [int(each.rpartition(":")[2]) for each in addresses_of(facts.pod, upstream.name)]
     if listed and facts.called_port not in (None, *listed, *upstream.ports[1:]):
         text = f"the pod does not list {name} with the port {facts.called_port}"
-        return text, f"Call {' or '.join(addresses_of(facts.pod, name))}, or change the annotation"
+        return text, f"Connect to {' or '.join(addresses_of(facts.pod, name))}, or change the annotation"
     if len(upstream.ports) == 1 and len(listed) > 1:
         return (
             f"the pod lists {name} several times, but {name} has one port",
@@ -63,5 +63,5 @@ def ports_step(facts: Facts, upstream: Upstream) -> tuple[str, str] | None:
     reached = [port for port in others if port in listed and len(listed) > 1]
     if missed := [port for port in others if port in (*listed, facts.called_port) and port not in reached]:
         remedy = f"List both in the annotation {UPSTREAMS}: {name}:{first}, {name}:{missed[0]}"
-        return f"calls for the port {missed[0]} of {name} do not reach it, because it is not the first", remedy
+        return f"traffic to the port {missed[0]} of {name} does not reach it, because it is not the first", remedy
     return f"{name} has the ports {[*upstream.ports]}, and the pod reaches {[first, *reached]}", ""

@@ -36,7 +36,7 @@ def explain(
     upstream: Annotated[
         str | None,
         typer.Argument(
-            help="The service, or with a transparent proxy the host, that the pod calls; optionally with :PORT.",
+            help="The service, or with a transparent proxy the host, that the pod connects to; optionally with :PORT.",
             metavar="[UPSTREAM]",
             show_default=False,
         ),
@@ -44,7 +44,7 @@ def explain(
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
-    """Say why a pod, a Service or a team's rule is not found in Consul, or why the calls of a pod or a gateway fail.
+    """Say why a pod, a Service or a team's rule is not found in Consul, or why a pod's or a gateway's requests fail.
 
     The command prints a line for each step up to the first that fails, and what to do. It changes nothing.
     Exit codes: 0 if no step fails, 3 if one does, 1 if the command could not look.
@@ -63,7 +63,7 @@ def explain(
         raise typer.BadParameter(f"{upstream!r} cannot be used; allowed: the name of a service, such as db")
     if called and place and (place["service"] or place["rules"]):
         kind = "Service" if place["service"] else "ConfigMap"
-        raise typer.BadParameter(f"{upstream!r} cannot be used with a {kind}, which calls nobody: name a pod")
+        raise typer.BadParameter(f"{upstream!r} cannot be used with a {kind}, which sends no requests: name a pod")
     with errors_presented():
         cluster = cluster_of(stack, component, namespace)
         server = replace(server_of(stack, cluster), timeout_seconds=_TIMEOUT_SECONDS)

@@ -72,7 +72,7 @@ def _steps(facts: Facts) -> Iterator[Finding]:
     yield Finding("login", *_login(facts))
     checked = Finding("check", *_check(facts))
     if checked.remedy and (facts.upstream or facts.route) and facts.entries and not _envoy_waits(facts.pod):
-        checked = Finding("check", f"{checked.text}. This does not affect the pod's own calls")
+        checked = Finding("check", f"{checked.text}. This does not affect the pod's outbound traffic")
     yield checked
     if upstream := facts.upstream:
         direct = _is_outside_mesh(upstream) and not addresses_of(facts.pod, upstream.name)
@@ -204,14 +204,14 @@ def _check(facts: Facts) -> tuple[str, str]:
         if "pod-readiness" in kinds:
             remedy = _REPAIR_SYNC
         elif "pod-check" in kinds:
-            remedy = f"If only ready pods should get calls, remove the annotation {CHECK}"
-        return f"{instance} is healthy at {node}, and gets calls, but Kubernetes says: {pod_state(facts.pod)}", remedy
+            remedy = f"If only ready pods should get traffic, remove the annotation {CHECK}"
+        return f"{instance} is healthy at {node}, and gets traffic, but Kubernetes says: {pod_state(facts.pod)}", remedy
     check = failing[0]
     if check["CheckID"].startswith("_service_maintenance:"):
         remedy = "End the maintenance: docs/how-to/addons/workloads.md, Take a pod out"
         return f"{instance} is in maintenance at {node}: {check['Notes']}", remedy
     if check["CheckID"].endswith(":closed"):
-        return "the pod has no port, and takes no calls", f"If it should, add the annotation {PORT}"
+        return "the pod has no port, and accepts no connections", f"If it should, add the annotation {PORT}"
     if check.get("Type", "").startswith("pod-") and (outside := _outside_application(facts, instance)):
         return outside
     text = f"the check {check['Name']} of {instance} at {node} is {check['Status']}. {_cause(facts, check)}"
@@ -257,7 +257,7 @@ def _failing(entry: Json) -> list[Json]:
 
 def _outside_mesh(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if upstream.proxies and (ports := upstream.open_ports) and facts.called_port in (None, *ports):
-        return f"{upstream.name} is in the mesh, and the pod can call only its open ports {[*ports]}", ""
+        return f"{upstream.name} is in the mesh, and the pod can connect only to its open ports {[*ports]}", ""
     if upstream.proxies:
         return f"{upstream.name} is in the mesh, and the pod is not", _add_upstream(facts, upstream)
     if not upstream.instances:
@@ -274,7 +274,7 @@ def _add_upstream(facts: Facts, upstream: Upstream) -> str:
     add = f"{_doubt(upstream)}Add {upstream.name}:PORT to the annotation"
     if facts.settings.get("registerPods") and _is_meshed(facts.pod):
         return f"{add} {UPSTREAMS} (docs/how-to/addons/upstreams.md), and {_REPLACE}"
-    return f"{add} {MESH}, {_REPLACE}, and call 127.0.0.1:PORT"
+    return f"{add} {MESH}, {_REPLACE}, and connect to 127.0.0.1:PORT"
 
 
 def _explain_upstream(upstream: Upstream) -> str:
@@ -303,11 +303,14 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
         first = "Only new pods get it:" if facts.settings.get("registerPods") else "Add it to hostAliases, and"
         return f"the pod has no host alias {host}", f"{first} {_REPLACE}. See docs/how-to/addons/upstreams.md"
     if _is_outside_mesh(upstream) and _is_plain(upstream):
-        return f"{upstream.name} is not in the mesh", f"Add the annotation {MESH} to its pods, or call it directly"
+        return (
+            f"{upstream.name} is not in the mesh",
+            f"Add the annotation {MESH} to its pods, or connect to it directly",
+        )
     # The terminating gateway stays a healthy endpoint of a service that has lost its instances.
     if upstream.name in facts.settings.get("terminatingGateway", ()) and _is_plain(upstream) and not upstream.instances:
         return no_healthy_instance(upstream.name, facts.settings)
-    return f"the application must call {upstream.name} at {address}", ""
+    return f"the application must connect to {upstream.name} at {address}", ""
 
 
 def no_healthy_instance(service: str, settings: Json) -> tuple[str, str]:
@@ -329,7 +332,7 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
                     f"Add {caller} to the intentions of {service} in a ConfigMap in {team}: "
                     "docs/how-to/addons/team-rules.md"
                 )
-            return f"no intention allows {caller} to call {service}", _doubt(upstream) + remedy
+            return f"no intention allows {caller} to connect to {service}", _doubt(upstream) + remedy
         named = f"{intention['SourceName']} => {intention['DestinationName']}"
         if intention.get("Action") == "deny":
             team = upstream.teams.get(intention["DestinationName"])
@@ -338,8 +341,9 @@ def intention_step(caller: str, upstream: Upstream) -> tuple[str, str]:
                 if team
                 else ": docs/how-to/addons/intentions.md"
             )
-            return f"{named} denies the call", f"Change this intention{where}"
-        texts.append(f"{named} allows {'only some HTTP requests' if intention.get('Permissions') else 'the call'}")
+            return f"{named} denies the connection", f"Change this intention{where}"
+        allowed = "only some HTTP requests" if intention.get("Permissions") else "the connection"
+        texts.append(f"{named} allows {allowed}")
     return "; ".join(texts) or "the peer decides", ""
 
 
@@ -357,8 +361,8 @@ def endpoints_step(pod: Json, upstream: Upstream) -> tuple[str, str]:
     if healthy:
         return text, ""
     if any(state.get("failed_outlier_check") for state in states):
-        remedy = f"Allow calls to port {MESH_PORT} of {upstream.name}, and read its logs"
-        return f"{text}, because calls have failed", remedy
+        remedy = f"Allow connections to port {MESH_PORT} of {upstream.name}, and read its logs"
+        return f"{text}, because requests have failed", remedy
     return text, f"Run this command for a pod of {upstream.name}" if states else _explain_upstream(upstream)
 
 

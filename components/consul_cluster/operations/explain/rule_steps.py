@@ -47,7 +47,7 @@ def _reported(event: Json) -> tuple[str, str]:
 def _unreported(server: Server, settings: Json, config_map: Json) -> tuple[str, str]:
     said = ["the rules sync has not reported on this version of the ConfigMap", *entry_mistakes(settings, config_map)]
     log = f"kubectl -n {server.naming.namespace} logs deployment/{server.naming.of(RULES_SYNC)}"
-    remedy = f"If you have created the namespace again, run pulumi up --refresh. Read the sync's log: {log}"
+    remedy = f"If you have created the namespace again, run pulumi up --refresh. Read the rules sync's log: {log}"
     return "; ".join(said), remedy
 
 

@@ -58,7 +58,7 @@ def _connect(one: Place, other: Place) -> None:
 
 
 def _end(one: Place, other: Place) -> None:
-    """End the peering on each side that answers: the other may be lost for good, with its stack."""
+    """End the peering on each side that answers: the other may be lost permanently, with its stack."""
     errors: list[str] = []
     for here, there in ((one, other), (other, one)):
         name = there.usual_name

@@ -38,18 +38,18 @@ def _gaps(here: Side, there: Side, services: list[str]) -> Iterator[str]:
     if not exported or not here.cluster.settings.get("meshNamespaces"):
         return
     if not there.cluster.settings.get("meshNamespaces"):
-        yield f"calls in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
+        yield f"traffic in the mesh of stack {here.stack} cannot fail over: stack {there.stack} has no meshNamespaces"
         return
     running = {*here.server.call("catalog/services"), ANY_SERVICE}
     allowed = _allowed_calls(there)
     for service in exported:
         if not there.server.call(f"health/connect/{service}"):
-            yield f"calls in the mesh cannot fail over to {service}: it has no pod in the mesh of stack {there.stack}"
+            yield f"traffic in the mesh cannot fail over to {service}: it has no pod in the mesh of stack {there.stack}"
         callers = {caller for caller, callee in allowed if callee in (service, ANY_SERVICE)}
         if not callers & running:
             absent = f". It allows only services that do not run there: {', '.join(sorted(callers))}" if callers else ""
             yield (
-                f"stack {there.stack} denies calls to {service} from the mesh of stack {here.stack}: add "
+                f"stack {there.stack} denies traffic to {service} from the mesh of stack {here.stack}: add "
                 f"{there.peer}/CALLER to its setting intentions.{service}{absent}"
             )
     yield from _route_gaps(here, there)
@@ -83,7 +83,7 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
     )
     gateways = [f"[{host}]:{MESH_PORT}" if ":" in host else f"{host}:{MESH_PORT}" for host in hosts]
     if not gateways:
-        yield f"calls in the mesh cannot fail over: no gateway is healthy. Run consul-cluster status {there.stack}"
+        yield f"traffic in the mesh cannot fail over: no gateway is healthy. Run consul-cluster status {there.stack}"
         return
     for namespace in here.cluster.settings["meshNamespaces"]:
         mesh = replace(here.server, naming=replace(here.cluster.naming, namespace=namespace))
@@ -93,9 +93,9 @@ def _route_gaps(here: Side, there: Side) -> Iterator[str]:
                 "exec", name, container, "--", "sh", "-c", _UNREACHED, "sh", *gateways
             ).split():
                 yield (
-                    f"calls in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} does "
-                    f"not reach the gateways {', '.join(unreached)}. It needs {way}; its "
-                    f"NetworkPolicies must allow the calls, and peers.{there.peer} of stack {there.stack} must cover "
+                    f"traffic in the mesh cannot fail over: the pod {namespace}/{name} at {pod['status']['podIP']} "
+                    f"does not reach the gateways {', '.join(unreached)}. It needs {way}; its "
+                    f"NetworkPolicies must allow the traffic, and peers.{there.peer} of stack {there.stack} must cover "
                     "its address"
                 )
             return

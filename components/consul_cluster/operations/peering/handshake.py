@@ -116,7 +116,7 @@ def _what_to_check(acceptor: Side, dialer: Side, hosts: list[str]) -> str:
         return f"{text}These are addresses of Services, which another Kubernetes rarely reaches: set serverAddresses"
     return (
         f"{text}Check the route, that peers.{dialer.peer}.addresses of stack {dialer.stack} covers them, and that "
-        f"peers.{acceptor.peer}.addresses of stack {acceptor.stack} covers the addresses from which the calls arrive"
+        f"peers.{acceptor.peer}.addresses of stack {acceptor.stack} covers the addresses that the traffic comes from"
     )
 
 

@@ -119,7 +119,7 @@ def check_loss(found: Servers) -> None:
     if silent := [name for name, answer in found.items() if not _answers(answer)]:
         raise OperationError(
             f"{', '.join(silent)} may still have data. Nothing was changed. Bring these servers back. If a disk is "
-            "gone for good, replace the node or the volume, so that the server starts without data. Then run the "
+            "lost permanently, replace the node or the volume, so that the server starts without data. Then run the "
             "command again"
         )
     voters = max(survivor.voters for survivor in survivors)

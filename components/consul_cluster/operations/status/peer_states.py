@@ -74,7 +74,7 @@ def peer_problems(cluster: RecordedCluster, peers: Sequence[PeerStatus]) -> Iter
         elif peer.state == "silent":
             yield (
                 f"The peer {peer.name} is silent, {_heard(peer)}. Its instances here {instances}. If it runs and the "
-                f"network is open, run {_REPAIR}; if it is gone for good, remove it from the setting peers"
+                f"network is open, run {_REPAIR}; if it is lost permanently, remove it from the setting peers"
             )
         elif peer.state == "connected":
             for service, names in cluster.settings.get("failover", {}).items():

@@ -211,7 +211,7 @@ def _problems_of_agents(declared: Collection[str], agents: Sequence[Agent]) -> I
         if (agent.memory_need_percent or 0) >= HIGH_NEED_PERCENT:
             yield (
                 f"{agent.name} needs {agent.memory_need_percent} % of its memory limit. Raise the limit"
-                f"{'' if agent.raft else ' or add clients, unless another client is away'}: docs/reference/capacity.md"
+                f"{'' if agent.raft else ' or add clients, unless another client is down'}: docs/reference/capacity.md"
             )
     versions = sorted({agent.version for agent in agents if agent.version})
     if len(versions) > 1:

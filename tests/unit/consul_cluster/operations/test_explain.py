@@ -51,7 +51,7 @@ def test_endpoints_that_envoy_has_ejected_point_to_the_network() -> None:
     ejected = {"health_status": {"eds_health_status": "HEALTHY", "failed_outlier_check": True}}
     clusters = [{"name": "db.default", "host_statuses": [ejected]}]
     upstream = Upstream("db", [{"Service": "db", "Name": "db.default"}], ALLOWED, 1, 1, clusters)
-    assert remedy(upstream=upstream).startswith("Allow calls to port")
+    assert remedy(upstream=upstream).startswith("Allow connections to port")
 
 
 def test_a_healthy_terminating_gateway_does_not_hide_a_service_without_instances():
@@ -68,7 +68,7 @@ def test_a_definition_that_cannot_be_made_points_to_the_annotations() -> None:
 def test_an_unready_pod_that_gets_calls_has_what_maintenance_needs() -> None:
     unready = {"containerStatuses": [{"name": "web", "state": {"running": {}}, "ready": False}]}
     last = findings(replace(HEALTHY, pod=POD | {"status": POD["status"] | unready}))[-1]
-    assert last.text.startswith("web-0-5c1f03aa is healthy at consul-client-1, and gets calls")
+    assert last.text.startswith("web-0-5c1f03aa is healthy at consul-client-1, and gets traffic")
 
 
 @pytest.mark.parametrize(
@@ -96,7 +96,7 @@ def test_advice_for_ports_teams_and_transparent_proxies(mesh, upstream, advice):
 
 def test_a_port_that_the_pod_does_not_list_fails():
     upstream = Upstream("db", [{"Service": "db"}], ALLOWED, 1, 1, [])
-    assert remedy(upstream=upstream, called_port=80).startswith("Call 127.0.0.1:5432")
+    assert remedy(upstream=upstream, called_port=80).startswith("Connect to 127.0.0.1:5432")
 
 
 def test_an_envoy_that_has_rejected_an_update_must_be_replaced():

@@ -82,7 +82,7 @@ def test_an_invalid_setting_is_one_error(key: str, value: Any, message: str) -> 
         ),
         ({"apiGateways": door(DB), "gatewayPods": {"door_gateway": {}}}, "no such gateway; it has door"),
         ({"intentions": {"db": ["door_gateway"]}}, "apiGateways has no door"),
-        ({"intentions": {"db": ["terminating_gateway"]}}, "write the calling service"),
+        ({"intentions": {"db": ["terminating_gateway"]}}, "write the service that sends the request"),
         ({"apiGateways": door(DB | {"service": "default"})}, "no pod can register"),
         ({"meshGatewayAddress": "10.0.0.1"}, "no peer has exports"),
         (

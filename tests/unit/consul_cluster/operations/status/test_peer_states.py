@@ -33,7 +33,7 @@ def peerings(state: str, heartbeat: int | None, received: int | None) -> Peering
         (peerings("ACTIVE", 38, 38), "silent, last heard 2030-01-01 11:59:22", "here keep their last status"),
         (peerings("FAILING", 9, 9), "connected, last heard 2030-01-01 11:59:51", ""),
         # The error that ended the connection is no news.
-        (peerings("FAILING", 60, 1), "silent, last heard 2030-01-01 11:59:00", "if it is gone for good, remove it"),
+        (peerings("FAILING", 60, 1), "silent, last heard 2030-01-01 11:59:00", "if it is lost permanently, remove it"),
         (peerings("PENDING", None, None), "silent, no heartbeat has reached this leader", "run consul-cluster peer"),
         (peerings("TERMINATED", 5, 5), "ended", "has ended the peering: run consul-cluster peer"),
         (Peerings([], NOW), "missing", "There is no peering with west: run consul-cluster peer"),
