@@ -25,6 +25,7 @@ from tools.toolchain import (
     golang,
     json_schemas,
     maven_install,
+    nft_archive,
     pip_install,
     pulumi_home,
     python_archive,
@@ -41,6 +42,7 @@ from tools.toolchain.part_kinds import (
     GoCompilerPart,
     GoPart,
     MavenPart,
+    NftImagePart,
     Part,
     PulumiHomePart,
     PythonImagePart,
@@ -197,6 +199,8 @@ async def _make(part: Part, task: Task) -> None:
                 await asyncio.to_thread(consul_archive.make, part, to, task)
             case EnvoyImagePart():
                 await asyncio.to_thread(envoy_archive.make, part, to, task)
+            case NftImagePart():
+                await asyncio.to_thread(nft_archive.make, part, to, task)
             case PythonImagePart():
                 await asyncio.to_thread(python_archive.make, part, to, task)
             case SchemasPart():

@@ -217,6 +217,12 @@ class EnvoyImagePart(ImagePart):
     recipe = "envoy_archive.py"
 
 
+class NftImagePart(ImagePart):
+    """The archive of Consul's container image with `nft` instead of `iptables`."""
+
+    recipe = "nft_archive.py"
+
+
 class PythonImagePart(ImagePart):
     """The archive of Python's container image."""
 

@@ -17,6 +17,7 @@ from tools.toolchain.part_kinds import (
     GivenPart,
     GoPart,
     MavenPart,
+    NftImagePart,
     Part,
     PulumiHomePart,
     PythonImagePart,
@@ -32,6 +33,8 @@ _GIVEN_CONSUL = given_consul.program()
 CONSUL_VERSION = given_consul.version(_GIVEN_CONSUL) if _GIVEN_CONSUL else DEFAULT_CONSUL_VERSION
 """The version on which tests run."""
 CONSUL_IMAGE = f"hashicorp/consul:{CONSUL_VERSION}"
+CONSUL_NFT_IMAGE = f"{CONSUL_IMAGE}-nft"
+"""The same image with `nft` instead of `iptables`, as the official image of Consul 2.1 has."""
 PREVIOUS_CONSUL_VERSION = "1.22.6"
 """The last default version, from which tests upgrade."""
 _CONSUL_CHECKSUMS = {
@@ -199,6 +202,8 @@ CHECKERS = (
     ConsulImagePart(
         "consul-previous-image", needs=("consul-previous", "debian", "curl", "jq"), version=PREVIOUS_CONSUL_VERSION
     ),
+    DebianPart("nftables", packages=("nftables",), closure=True, without=("libc6",)),
+    NftImagePart("consul-nft-image", needs=("consul-image", "curl", "nftables"), image=CONSUL_NFT_IMAGE),
     _checker(
         "promtool",
         "github.com/prometheus/common/version.Version",
