@@ -6,9 +6,13 @@ from tests.support.consul import Consul
 from tests.support.mesh import prepare
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
+from tools import toolchain
+from tools.toolchain.parts import CONSUL_NFT_IMAGE
 
 NAMESPACES = ["mesh", "books"]
 SETTINGS = {
+    # The transparent proxies of the other areas use iptables.
+    "image": CONSUL_NFT_IMAGE,
     "clientNamespaces": NAMESPACES,
     "meshNamespaces": NAMESPACES,
     "registerPods": True,
@@ -28,6 +32,7 @@ SETTINGS = {
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
     prepare(cluster)
+    cluster.load_image(toolchain.consul_image("consul-nft-image"))
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     stack.configure(E2E_DEVELOPMENT | SETTINGS)
     stack.up()

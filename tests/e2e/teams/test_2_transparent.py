@@ -2,6 +2,7 @@
 
 import pytest
 
+from consul_cluster.addons.mesh.names import REDIRECT
 from tests.support.applications import account, application, tried, workload
 from tests.support.consul import wait_for
 from tests.support.mesh import (
@@ -18,6 +19,7 @@ from tests.support.mesh import (
 )
 from tests.support.pods import IDLE, running
 from tests.support.sites import explained, http_probe, site
+from tools.toolchain.parts import CONSUL_NFT_IMAGE
 
 FRONT = "deployment/front"
 
@@ -31,6 +33,13 @@ def example(books):
 
 def explain_front(stack, books, upstream, **options):
     return explained(stack, f"books/{one_of(books, 'front')['metadata']['name']}", upstream, **options)
+
+
+def test_the_image_that_redirects_has_only_nft(consul, books):
+    images = {each["name"]: each["image"] for each in one_of(books, "front")["spec"]["initContainers"]}
+    assert images[REDIRECT] == CONSUL_NFT_IMAGE
+    programs = "for name in iptables ip6tables nft; do command -v $name; done"
+    assert consul.run("consul-0", "sh", "-c", programs) == "/usr/sbin/nft\n"
 
 
 def test_only_a_pod_with_an_intention_reaches_the_service(stack, books):
