@@ -205,7 +205,7 @@ def test_every_metric_of_an_alert_or_a_panel_exists(stack: Stack, scraper: Scrap
 
 def test_the_documented_configuration_finds_each_agent_once(stack: Stack, scraper: Scraper, tmp_path: Path) -> None:
     config = documented()
-    (job,) = config["scrape_configs"]
+    job = job_of_agents(config)
     for discovery in job["kubernetes_sd_configs"]:
         discovery["kubeconfig_file"] = str(stack.kubeconfig)
     for file in (job["tls_config"]["ca_file"], job["authorization"]["credentials_file"]):
@@ -219,7 +219,7 @@ def test_the_documented_configuration_finds_each_agent_once(stack: Stack, scrape
 
 
 def test_every_agent_answers_with_the_documented_configuration(scraper: Scraper) -> None:
-    (job,) = documented()["scrape_configs"]
+    job = job_of_agents(documented())
     for target in scraper.targets:
         asked = {"scheme": job["scheme"], "path": job["metrics_path"], "params": job["params"]}
         assert asked == {key: target.endpoint[key] for key in asked}
@@ -231,6 +231,11 @@ def documented() -> dict[str, Any]:
     """Return the configuration in docs/how-to/addons/monitoring.md, for the namespace of the tests."""
     (text,) = re.findall("```yaml\n(.*?)```", (PROJECT_DIR / "docs/how-to/addons/monitoring.md").read_text(), re.DOTALL)
     return yaml.safe_load(text.replace("names: [consul]", f"names: [{E2E_NAMESPACE}]"))
+
+
+def job_of_agents(config: dict[str, Any]) -> dict[str, Any]:
+    (job,) = [job for job in config["scrape_configs"] if job["job_name"] == "consul"]
+    return job
 
 
 def promtool(*arguments: str) -> str:
