@@ -13,6 +13,7 @@ from tests.support.stack import Stack
 from tests.support.writes import writes
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
+from tools.toolchain import cache
 
 
 @contextmanager
@@ -32,8 +33,8 @@ def local_kubernetes(name: str, folder: Path, **options: Any) -> Generator[Local
 
 @contextmanager
 def _one_at_a_time() -> Generator[None]:
-    """Let only one process run the block at a time."""
-    folder = os.open(Path(__file__).parent, os.O_RDONLY)
+    """Let only one process run the block at a time, in any checkout."""
+    folder = os.open(cache.root(), os.O_RDONLY)
     fcntl.flock(folder, fcntl.LOCK_EX)
     try:
         yield
