@@ -23,7 +23,10 @@ INSTALLED_FOR_TESTS := .venv/installed-for-tests
 PINNED := --no-deps --require-hashes
 # How often `make soak` causes each fault.
 RUNS ?= 3
-RUN_AREAS := $(VENV)/python -m tests.support.areas
+# JOBS is how many areas of tests run at a time: by default, one for each core.
+RUN_AREAS = $(VENV)/python -m tests.support.runner --jobs="$(JOBS)"
+# Without AGAIN=1, the areas that have passed with the same files are skipped.
+RESUME_AREAS = $(RUN_AREAS) $(if $(filter-out 0,$(AGAIN)),--again)
 # Like Python's -m, but Ctrl-C ends with a message instead of a traceback.
 MODULE := -m tools.make.interruptible
 PIP_INSTALL := $(VENV)/python $(MODULE) pip install
@@ -60,30 +63,31 @@ preview: known engine ## Preview the stack STACK under the policy pack, without 
 
 .PHONY: unit
 unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they need the Python packages only
-	@$(RUN_AREAS) unit
+	@$(RUN_AREAS) --again unit
 
 .PHONY: test
-test: lint ## Run the tests without a cluster, and the journey through the main features on a local Kubernetes
-	@$(RUN_AREAS) unit scripts pods quick contracts ways journey
+test: lint ## Run the quick tests, and try the stack dev on a local Kubernetes
+	@$(RUN_AREAS) --again mission
 
 # Python then compiles only the modules that the tests import.
 test: export PIP_COMPILE := false
 
 .PHONY: e2e
 e2e: area $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
-	@$(RUN_AREAS) "$(AREA)"
+	@$(RESUME_AREAS) "$(AREA)"
 
 .PHONY: soak
-soak: tools checkers ## Time faults (RUNS times, 3) and changes under load; HOURS=n: change clusters for n hours instead
+soak: tools checkers ## Run the deep tests, and time faults (RUNS times, 3) under load; HOURS=n: change clusters for n hours instead
 ifdef HOURS
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
 else
+	@$(RESUME_AREAS) deep
 	@$(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e
 endif
 
 .PHONY: programs
 programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/how-to/programs with the real programs; needs micromamba and Maven
-	@$(RUN_AREAS) programs
+	@$(RUN_AREAS) --again programs
 
 .PHONY: lint
 lint: $(INSTALLED_FOR_TESTS) ## Check style, types, imports and generated files

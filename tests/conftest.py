@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.support.areas import AREAS, entries_of
+from tests.support.areas import AREAS, DEPTHS, area_of
 
 
 def pytest_addoption(parser):
@@ -11,13 +11,34 @@ def pytest_addoption(parser):
     parser.addoption("--hours", type=float, default=1, help="how long soak.py changes clusters")
 
 
+def pytest_configure(config):
+    config.addinivalue_line(
+        "markers", "area(name): the test's area in tests/areas.toml; by default that of its file"
+    )
+    for depth, about in DEPTHS.items():
+        config.addinivalue_line("markers", f"{depth}: {about}")
+
+
+# First, so that pytest's option -m sees the markers.
+@pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config, items):
+    areas = {item: _mark(item) for item in items}
     if config.option.area:
-        items[:] = [item for item in items if config.option.area in dict(entries_of(item.nodeid))]
+        items[:] = [item for item in items if areas[item] == config.option.area]
     if config.option.soak is not None:
         if config.option.soak < 1:
             raise pytest.UsageError(f"RUNS = {config.option.soak} cannot be used; allowed: 1 or more")
         items[:] = [item for item in items if "check_gap" in item.fixturenames]
+
+
+def _mark(item):
+    """Give a test the markers of its area and its depth, and return the area."""
+    marker = item.get_closest_marker("area")
+    area = marker.args[0] if marker else area_of(item.nodeid.partition("::")[0])
+    if area in AREAS:
+        item.add_marker(pytest.mark.area(name=area))
+        item.add_marker(AREAS[area].depth)
+    return area
 
 
 def pytest_sessionfinish(session):

@@ -1,4 +1,4 @@
-# For a pull request: `make test`, and the manual's first steps on kind. Each night and before a release: also every area.
+# For a pull request: `make test`, the rest of the gate, and the manual's first steps on kind. Each night and before a release: also every area.
 # Each night: also `make soak`.
 name: Tests
 
@@ -29,10 +29,10 @@ jobs:
           fetch-depth: 0 # without credentials, a test cannot fetch an earlier version from a private repository
       - id: list
         run: |
-          python3 -c 'import json; from tests.support.areas import AREAS; print(f"areas={json.dumps([*AREAS])}")' >> "$GITHUB_OUTPUT"
+          python3 -c 'import json; from tests.support.areas import chosen; print("areas=" + json.dumps(chosen("full deep")))' >> "$GITHUB_OUTPUT"
       - uses: ./.github/actions/make
         with:
-          arguments: test
+          arguments: test e2e AREA=gate
 
   area:
     needs: test # which fills the cache
@@ -41,8 +41,6 @@ jobs:
       fail-fast: false
       matrix:
         area: ${{ fromJSON(needs.test.outputs.areas) }}
-        # Those of `make test`.
-        exclude: [{ area: unit }, { area: scripts }, { area: pods }, { area: quick }, { area: contracts }, { area: ways }, { area: journey }]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

@@ -126,6 +126,7 @@ def test_an_issuer_of_another_ca_is_refused_until_it_is_corrected(
 
 
 @pytest.mark.timeout(1800)  # three rotations of the CA
+@pytest.mark.area("issuers")
 def test_rotations_to_cert_manager_and_back_lose_no_write(
     cluster: LocalKubernetes, own: OwnCa, tmp_path_factory: pytest.TempPathFactory, check_gap
 ) -> None:

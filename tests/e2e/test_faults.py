@@ -11,7 +11,7 @@ import pytest
 
 from tests.support.applications import watched
 from tests.support.consul import Consul
-from tests.support.faults import FAULTS, SETTLE_SECONDS, Fault, Scene, check_hand_over
+from tests.support.faults import FAULTS, SCALING, SETTLE_SECONDS, Fault, Scene, check_hand_over
 from tests.support.load import Load, allowed_gap
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -26,7 +26,13 @@ def replace_restarted(consul: Consul) -> None:
 
 
 @pytest.mark.usefixtures("settings")
-@pytest.mark.parametrize("fault", FAULTS, ids=lambda fault: fault.name)
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param(fault, id=fault.name, marks=pytest.mark.area("scaling" if fault in SCALING else "faults"))
+        for fault in FAULTS
+    ],
+)
 def test_no_fault_loses_a_write_or_a_lock(
     request: pytest.FixtureRequest,
     fault: Fault,

@@ -222,6 +222,7 @@ CHANGES: dict[str, Callable[[Scene], object]] = {
 
 
 @pytest.mark.parametrize("change", CHANGES)
+@pytest.mark.area("gateway-changes")
 def test_no_call_fails(change: str, scene: Scene, mesh: Consul) -> None:
     with no_call_fails(mesh, CALLED):
         CHANGES[change](scene)

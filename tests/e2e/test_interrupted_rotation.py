@@ -37,6 +37,7 @@ def consul(stack: Stack) -> Consul:
     return consul
 
 
+@pytest.mark.area("rotation-steps")
 def test_the_steps_by_hand(stack: Stack, consul: Consul) -> None:
     settings = stack.settings
     with stack.configured(settings | {"gossipKeys": [2]}):
@@ -49,6 +50,7 @@ def test_the_steps_by_hand(stack: Stack, consul: Consul) -> None:
     stack.preview("--expect-no-changes")
 
 
+@pytest.mark.area("rotation-steps")
 def test_keys_that_others_have_changed_are_found_and_set_back(stack: Stack, consul: Consul) -> None:
     foreign = base64.b64encode(bytes(range(32))).decode()
     for change in ("-install", "-use"):
@@ -61,6 +63,7 @@ def test_keys_that_others_have_changed_are_found_and_set_back(stack: Stack, cons
     stack.preview("--expect-no-changes")
 
 
+@pytest.mark.area("rotation-steps")
 def test_no_other_ca_signs_before_all_agents_trust_it(stack: Stack, consul: Consul) -> None:
     settings, before = stack.settings, consul.secret("consul")["ca.pem"]
     stack.configure(settings | {"caKeys": [1, 2]})
@@ -108,6 +111,7 @@ def test_a_killed_rotation_of_the_tokens_goes_on(stack: Stack, consul: Consul) -
 
 
 @pytest.mark.timeout(1800)
+@pytest.mark.area("gossip-kills")
 def test_a_killed_rotation_of_the_gossip_key_goes_on(stack: Stack, consul: Consul) -> None:
     victims = iter(("consul-client-0", "consul-client-1", "consul-client-2"))
     with Load(consul, stack.outputs()["caCertificate"]) as load:

@@ -120,7 +120,7 @@ def restored(scene: Scene) -> None:
     consul_cluster(scene.stack, "restore", scene.stack.name, file, "--yes")
 
 
-def servers_away(scene: Scene) -> None:
+def servers_down(scene: Scene) -> None:
     with scene.consul.cordoned(scene.consul.nodes()):
         scene.consul.kubectl("delete", "pod", *server_names(3), "--force", "--grace-period=0")
         time.sleep(600)
@@ -135,7 +135,6 @@ def upgraded(scene: Scene) -> None:
 
 
 FAULTS: dict[str, Callable[[Scene], object]] = {
-    "upgrade of Consul": upgraded,
     "client killed": lambda scene: killed(scene, "consul-client-0"),
     "client frozen": lambda scene: frozen(scene, "consul-client-0"),
     "caller's server frozen": lambda scene: frozen(scene, callers_server(scene.consul), 30),
@@ -143,27 +142,38 @@ FAULTS: dict[str, Callable[[Scene], object]] = {
     "sidecars that register killed": registration_killed,
     "each client restarted": clients_restarted,
     "each server killed as the leader": each_killed_as_leader,
+}
+CHANGES: dict[str, Callable[[Scene], object]] = {
+    "upgrade of Consul": upgraded,
     "rotation of the certificates": rotated("certificates"),
     "rotation of the gossip key": rotated("gossip"),
     "rotation of the tokens": rotated("tokens"),
     "rotation of the CA": rotated("ca"),
     "rotation of the mesh's CA": mesh_ca_rotated,
     "restore of a snapshot": restored,
-    "all servers away for ten minutes": servers_away,
 }
+OUTAGES: dict[str, Callable[[Scene], object]] = {"all servers down for ten minutes": servers_down}
 
 
-@pytest.mark.timeout(1800)  # the servers are away for 600 s
-@pytest.mark.parametrize("fault", FAULTS)
-def test_no_call_fails(fault: str, cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
+@pytest.mark.timeout(1800)  # the servers are down for 600 s
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param(fault, id=name, marks=pytest.mark.area(area))
+        for area, table in (("mesh-faults", FAULTS), ("mesh-changes", CHANGES), ("mesh-outage", OUTAGES))
+        for name, fault in table.items()
+    ],
+)
+def test_no_call_fails(fault: Callable[[Scene], object], cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
     with no_call_fails(mesh):
-        FAULTS[fault](Scene.now(cluster, meshed, consul_of(meshed)))
+        fault(Scene.now(cluster, meshed, consul_of(meshed)))
         consul_of(meshed).wait_healthy(seconds=180)
         wait_for_stores(consul_of(meshed))
         # An Envoy that gets no updates would go on calling the old pods.
         roll_out(mesh)
 
 
+@pytest.mark.area("mesh-changes")
 def test_after_the_restore_of_an_older_snapshot_no_pod_needs_a_restart(meshed: Stack, mesh: Consul, tmp_path) -> None:
     """The snapshot has other pods, and lacks the tokens of the running ones, and an entry that Envoy knows."""
     consul, astray = consul_of(meshed), {"Kind": "service-resolver", "Name": "store", "Redirect": {"Service": "none"}}
@@ -205,14 +215,17 @@ def test_with_the_manuals_entry_a_lost_node_costs_few_calls(
     faults.cut(cluster, node)
     try:
         answers = Counter(mesh.run("caller", "sh", "-c", CALLS_FOR_40_SECONDS).split())
+        # Whether a request fails depends on when Consul notices the loss, so look at the node itself.
+        assert "NotReady" in consul.kubectl("get", "node", node)
     finally:
         faults.heal(cluster, node)
     consul.wait_healthy(seconds=180)
     print(answers)
     # Envoy tries the instance again after 30 s.
-    assert 0 < answers.total() - answers["200"] <= 4
+    assert answers.total() - answers["200"] <= 4 < answers["200"]
 
 
+@pytest.mark.area("mesh-changes")
 def test_no_call_fails_with_the_clients_of_a_daemon_set(cluster: LocalKubernetes, meshed: Stack, mesh: Consul) -> None:
     consul = consul_of(meshed)
     mesh.kubectl("rollout", "status", "deployments")

@@ -30,6 +30,8 @@ from tools import toolchain
 from tools.devcluster import faults
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 
+ONE, TWO = "one Kubernetes", "two"
+
 # Only east withdraws the instances of a silent peer: west's calls must go on.
 SILENCE_SECONDS = 10
 
@@ -43,12 +45,12 @@ RESTART_SECONDS = 45
 ELECTIONS_SECONDS = 130
 
 
-@pytest.fixture(scope="module", params=["one Kubernetes", "two"])
+@pytest.fixture(scope="module", params=[ONE, pytest.param(TWO, marks=pytest.mark.area("peering-remote-repairs"))])
 def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
     """Yield two peers with a snapshot from before their handshake. `caller` in west calls the stores in east."""
     with ExitStack() as stack:
         east = west = stack.enter_context(local_kubernetes("east", tmp_path_factory.mktemp("east"), nodes=1))
-        if request.param == "two":
+        if request.param == TWO:
             west = stack.enter_context(local_kubernetes("west", tmp_path_factory.mktemp("west"), nodes=1, second=True))
             route(east, west)
             stack.enter_context(load_balancer(east, "east"))
@@ -151,8 +153,26 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
 }
 
 
+@pytest.mark.area("peering-faults")
+@pytest.mark.parametrize("pair", [ONE], indirect=True)
 @pytest.mark.parametrize("fault", FAULTS)
 def test_the_peering_comes_back_by_itself(fault: str, pair: Pair) -> None:
+    check_comes_back(fault, pair)
+
+
+@pytest.mark.parametrize("pair", [TWO], indirect=True)
+@pytest.mark.parametrize(
+    "fault",
+    [
+        pytest.param(name, marks=pytest.mark.area("peering-rotations" if "rotation" in name else "peering-remote"))
+        for name in FAULTS
+    ],
+)
+def test_a_peering_with_another_kubernetes_comes_back_by_itself(fault: str, pair: Pair) -> None:
+    check_comes_back(fault, pair)
+
+
+def check_comes_back(fault: str, pair: Pair) -> None:
     cause, seconds = FAULTS[fault]
     wait_for_answers(pair.west.apps)
     # A restore replaces the catalog, and with it the registrations of the stores.
@@ -219,7 +239,8 @@ def test_the_command_names_a_missing_route_to_the_gateways(pair: Pair) -> None:
         assert "the pod west-apps/caller at " in pair.peer()
 
 
-@pytest.mark.parametrize("pair", ["two"], indirect=True)
+@pytest.mark.area("peering-gateways")
+@pytest.mark.parametrize("pair", [TWO], indirect=True)
 def test_behind_a_load_balancer_the_gateways_need_no_route(pair: Pair) -> None:
     def wait_for_new_gateways() -> None:
         east.consul.kubectl("rollout", "status", "deployment/consul-mesh-gateway")

@@ -35,7 +35,7 @@ def kubernetes(tmp_path_factory):
         yield server
 
 
-@pytest.fixture(params=["distribution", "default-image"])
+@pytest.fixture(params=["distribution", pytest.param("default-image", marks=pytest.mark.area("sync-python"))])
 def python(request):
     if request.param == "distribution":
         return python_archive.command()

@@ -161,6 +161,7 @@ def make(*arguments: str) -> str:
     return result.stdout
 
 
+@pytest.mark.area("repository")
 def test_make_preview_passes_the_committed_stack_prod() -> None:
     before = settings_files()
     printed = make("preview", "STACK=prod")

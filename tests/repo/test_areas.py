@@ -1,5 +1,6 @@
 """Every test belongs to one area of tests/areas.toml, and `make soak` reports all its results."""
 
+import json
 import os
 import shutil
 import subprocess
@@ -9,7 +10,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from tests.support.areas import AREAS, chosen, entries_of, stages
+from tests.support.areas import AREAS, DEPTHS, area_of, chosen
 from tests.support.calibration import REFERENCE_SECONDS, gap_limit
 from tests.support.stack import PROJECT_DIR
 from tools.toolchain.cli import _wanted
@@ -21,17 +22,44 @@ def run_pytest(folder, *arguments):
     return subprocess.run(command, cwd=folder, env=env, capture_output=True, text=True, check=False)
 
 
-def test_each_test_is_in_one_area_and_each_entry_has_a_test():
-    result = run_pytest(PROJECT_DIR, "--collect-only", "--snapshot-warn-unused")
+# Prints the file, the area and the depths of each test.
+COLLECT = """
+import json, pytest
+from tests.support.areas import DEPTHS
+
+class Report:
+    def pytest_collection_finish(self, session):
+        for item in session.items:
+            areas = [marker.kwargs["name"] for marker in item.iter_markers("area") if marker.kwargs]
+            depths = [depth for depth in DEPTHS if item.get_closest_marker(depth)]
+            print("\\nfound", json.dumps([item.nodeid.partition("::")[0], areas, depths]))
+
+raise SystemExit(pytest.main(["--collect-only", "-qq", "--snapshot-warn-unused"], plugins=[Report()]))
+"""
+
+
+def test_each_test_is_in_one_area_that_collects_it_and_each_entry_has_a_test():
+    env = os.environ | {"PYTEST_ADDOPTS": ""}
+    result = subprocess.run([sys.executable, "-c", COLLECT], cwd=PROJECT_DIR, env=env, capture_output=True, text=True)
     assert result.returncode == 0, result.stdout
-    found = {test: entries_of(test) for test in result.stdout.splitlines() if test.startswith("tests/")}
-    assert {test: entries for test, entries in found.items() if len(entries) != 1} == {}, "correct tests/areas.toml"
-    declared = {(name, entry) for name, area in AREAS.items() for entry in area.tests}
-    assert declared == {entry for (entry,) in found.values()}
+    found = [json.loads(line[6:]) for line in result.stdout.splitlines() if line.startswith("found ")]
+    assert {file for file, areas, _ in found if len(areas) != 1} == set(), "correct tests/areas.toml"
+    assert all(depths == [AREAS[area].depth] for _, (area,), depths in found)
+    for name, area in AREAS.items():
+        files, paths = {file for file, areas, _ in found if areas == [name]}, area.paths
+        assert files, f"the area {name} has no test"
+        assert {file for file in files if not file.startswith(tuple(paths))} == set(), f"{name} does not collect them"
+        assert [path for path in paths if not any(file.startswith(path) for file in files)] == [], name
 
 
 def test_a_new_end_to_end_file_is_in_no_area():
-    assert entries_of("tests/e2e/test_new.py::test_it") == []
+    assert area_of("tests/e2e/test_new.py") is None
+
+
+def test_the_depths_divide_the_areas_and_all_leaves_out_only_the_deep_ones():
+    assert not DEPTHS.keys() & AREAS.keys()
+    assert sorted(name for depth in DEPTHS for name in chosen(depth)) == sorted(AREAS)
+    assert sorted(chosen("all") + chosen("deep")) == sorted(AREAS)
 
 
 def test_the_toolchain_has_every_part():
@@ -46,21 +74,6 @@ def test_the_toolchain_has_every_part():
 )
 def test_areas_are_named_in_any_case_with_commas_or_spaces(names, separator, case):
     assert chosen(case(separator.join(names))) == names
-
-
-def test_only_areas_that_share_run_beside_a_cluster():
-    assert stages(["unit", "previews", "ways", "quick", "journey"]) == [
-        (None, ["previews"]),
-        ("ways", ["unit", "quick"]),
-        (None, ["journey"]),
-    ]
-
-
-@given(st.lists(st.sampled_from([*AREAS]), unique=True))
-@settings(derandomize=True, database=None, deadline=None)
-def test_each_area_runs_once(names):
-    ran = [name for background, others in stages(names) for name in (background, *others) if name]
-    assert sorted(ran) == sorted(names)
 
 
 @pytest.mark.parametrize("value", ["", "mseh", "mesh,mseh"])

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.support.areas import AREAS
+from tests.support.areas import AREAS, chosen
 from tools import toolchain
 from tools.preview.__main__ import PACK
 from tools.toolchain.parts import PULUMI_PACKAGE_VERSION, PULUMI_VERSION
@@ -55,11 +55,11 @@ def test_a_release_waits_for_every_area(tmp_path: Path) -> None:
     (listing,) = (step["run"] for step in tests["test"]["steps"] if step.get("id") == "list")
     output = tmp_path / "output"
     subprocess.run(["bash", "-c", listing], cwd=PROJECT, env=os.environ | {"GITHUB_OUTPUT": output}, check=True)
-    assert json.loads(output.read_text().removeprefix("areas=")) == [*AREAS]
+    assert tests["test"]["steps"][-1]["with"] == {"arguments": "test e2e AREA=gate"}
+    listed = json.loads(output.read_text().removeprefix("areas="))
+    assert sorted([*chosen("mission gate"), *listed]) == sorted(AREAS)
     assert tests["area"]["steps"][-1]["with"] == {"arguments": "e2e AREA=${{ matrix.area }}"}
     assert tests["soak"]["steps"][-1]["with"] == {"arguments": "soak"}
-    recipe = (PROJECT / "Makefile").read_text().partition("\ntest: ")[2].splitlines()[1]
-    assert [each["area"] for each in tests["area"]["strategy"]["matrix"]["exclude"]] == recipe.split()[1:]
 
 
 def test_every_pulumi_command_uses_the_policy_pack_of_make_preview() -> None:

@@ -297,12 +297,7 @@ CLIENT_FAULTS = [
     Fault("client killed", 0.5, lambda scene: killed(scene, used_client(scene))),
 ]
 
-FAULTS = [
-    *ANYTIME,
-    *CLIENT_FAULTS,
-    Fault("leader's disk full", 3, full_disk),
-    Fault("each node drained in turn", 0.5, drained),
-    Fault("rolling update", 0.5, rolled),
+SCALING = [
     Fault("3→5→3 servers", 1.6, scaled(5)),
     Fault("3→7→5→3 servers", 1.6, scaled(7, 5)),
     Fault(
@@ -313,4 +308,13 @@ FAULTS = [
     ),
     Fault("drain with a server down", 2.5, one_down(not_drained), ends=_OF_A_DEAD_SERVER),
     Fault("scale-down with a server down", 2.5, not_scaled_down, ends=_OF_A_DEAD_SERVER),
+]
+
+FAULTS = [
+    *ANYTIME,
+    *CLIENT_FAULTS,
+    Fault("leader's disk full", 3, full_disk),
+    Fault("each node drained in turn", 0.5, drained),
+    Fault("rolling update", 0.5, rolled),
+    *SCALING,
 ]

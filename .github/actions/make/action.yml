@@ -18,12 +18,12 @@ runs:
         "$CONDA/bin/conda" create --yes --prefix "$RUNNER_TEMP/mamba" --override-channels --channel conda-forge micromamba=2.9.0
         echo "$RUNNER_TEMP/mamba/bin" >> "$GITHUB_PATH"
     # Only `make test` saves the cache: one for each area would exceed a repository's limit of 10 GB.
-    - if: inputs.arguments != 'test'
+    - if: ${{ !startsWith(inputs.arguments, 'test') }}
       uses: actions/cache/restore@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ~/.cache/consul-cluster/parts
         key: toolchain-${{ hashFiles('tools/toolchain/**', '!**/*.pyc', 'tests/areas.toml') }}
-    - if: inputs.arguments == 'test'
+    - if: startsWith(inputs.arguments, 'test')
       uses: actions/cache@55cc8345863c7cc4c66a329aec7e433d2d1c52a9 # v6.1.0
       with:
         path: ~/.cache/consul-cluster/parts

@@ -1,4 +1,4 @@
-"""The journey of `make test`: one Kubernetes, and one stack that ends with every feature on.
+"""The journey: one Kubernetes, and one stack that ends with every feature on.
 
 The stack begins as one of the last release. The files run in the order of their numbers, and no change is undone.
 """

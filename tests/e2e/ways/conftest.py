@@ -1,28 +1,19 @@
-"""One stack with three servers, which each test leaves as it was. It begins as the committed stack dev."""
+"""One stack with three servers and one client, which each test leaves as it was."""
 
 import pytest
 
-from tests.support.clones import cloned
 from tests.support.consul import Consul
 from tests.support.settings import E2E_DEVELOPMENT
+from tests.support.stack import Stack
 from tests.support.ways import project_with, save_plan
 
 
 @pytest.fixture(scope="package")
-def clone(cluster, tmp_path_factory):
-    """Return a new clone after the README's `pulumi up --stack dev`."""
-    clone = cloned(tmp_path_factory.mktemp("dev"), cluster.kubeconfig)
-    clone.pulumi("stack", "init")
-    clone.pulumi("up", "--yes")
-    return clone
-
-
-@pytest.fixture(scope="package")
-def stack(clone, tmp_path_factory):
+def stack(cluster, tmp_path_factory):
     folder = tmp_path_factory.mktemp("ways")
-    stack = clone.as_stack(folder / "stack", project_with(folder / "project"))
-    more = {key: E2E_DEVELOPMENT[key] for key in ("storageNodes", "serviceTokens")}
-    stack.configure(stack.settings | more | {"clientReplicas": 1})
+    stack = Stack(folder / "stack", "dev", cluster.kubeconfig, project_with(folder / "project"))
+    keys = ("environment", "storageNodes", "serviceTokens", "ingressEnabled", "ingressHost", "ingressNamespace")
+    stack.configure({key: E2E_DEVELOPMENT[key] for key in keys} | {"clientReplicas": 1})
     stack.up()
     save_plan(stack)
     return stack

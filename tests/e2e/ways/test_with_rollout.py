@@ -28,6 +28,7 @@ def replaced(consul, before):
 
 
 @pytest.mark.parametrize("way", WAYS)
+@pytest.mark.area("rollouts")
 def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, consul, changed, way):
     agents, outputs = consul.uids(), stack.outputs()
     with writes(stack, consul):

@@ -12,25 +12,25 @@ from tests.support.ways import PROGRAM, WAYS, automated, failed_update, nothing_
 TOO_LITTLE = {"requests": {"memory": "24Mi"}, "limits": {"memory": "24Mi"}}
 
 
-@pytest.mark.parametrize("way", WAYS)
-@pytest.mark.parametrize(
-    ("fault", "reason"),
-    [
-        pytest.param({"serverReplicas": 1}, "serverReplicas cannot change from 3 to 1", id="a refused setting"),
-        pytest.param(
-            {"serverReplicas": 5, "serverResources": TOO_LITTLE, "logLevel": "warn"},
-            "limits.memory in serverResources is 24Mi",
-            id="a failed pre-flight check",
-        ),
-    ],
-)
-def test_a_failed_update_loses_nothing(stack, consul, changed, fault, reason, way):
+def check_failure(stack, consul, settings, reason, ways):
     outputs, agents = stack.outputs(), consul.uids()
-    with stack.configured(changed | fault), nothing_lost(stack, consul):
-        assert reason in failed_update(stack, way)
-    assert [name for name, value in stack.outputs().items() if value != outputs[name]] == []
+    for way in ways:
+        with stack.configured(settings), nothing_lost(stack, consul):
+            assert reason in failed_update(stack, way), way
+        assert [name for name, value in stack.outputs().items() if value != outputs[name]] == [], way
     stack.up()
     assert consul.uids() == agents
+
+
+def test_a_refused_setting_loses_nothing(stack, consul, changed):
+    """The program ends before it registers a resource, so one update after all the ways is enough."""
+    check_failure(stack, consul, changed | {"serverReplicas": 1}, "serverReplicas cannot change from 3 to 1", WAYS)
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_failed_pre_flight_check_loses_nothing(stack, consul, changed, way):
+    fault = {"serverReplicas": 5, "serverResources": TOO_LITTLE, "logLevel": "warn"}
+    check_failure(stack, consul, changed | fault, "limits.memory in serverResources is 24Mi", [way])
 
 
 def test_an_update_of_another_resource_changes_no_output(stack, consul, changed):

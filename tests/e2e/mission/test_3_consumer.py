@@ -14,6 +14,8 @@ from tools import toolchain
 @pytest.fixture(scope="module")
 def consumer(stack: Stack, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
     """Yield the stack of the running application."""
+    stack.configure(stack.settings | {"clientNamespaces": ["web"], "registerPods": True, "serviceTokens": ["web"]})
+    stack.up()
     folder, project = tmp_path_factory.mktemp("consumer"), PROJECT_DIR / "examples" / "consumer"
     own = Stack(folder, "web", kubeconfig=stack.kubeconfig, project=project, backend=stack.backend)
     own.configure({"consulStack": f"organization/consul-cluster/{stack.name}", "image": toolchain.CONSUL_IMAGE})

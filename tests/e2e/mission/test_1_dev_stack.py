@@ -1,4 +1,4 @@
-"""`pulumi up --stack dev` in a new clone, with the committed settings and program. Later tests change the stack."""
+"""`pulumi up --stack dev` in a new clone, with the committed settings and program."""
 
 import ssl
 
@@ -7,8 +7,7 @@ import httpx
 from tests.support.consul import wait_for
 
 
-def test_the_cluster_answers_without_an_edit(clone):
-    consul = clone.consul()
+def test_the_cluster_answers_without_an_edit(clone, consul):
     consul.wait_healthy(servers=3, clients=3)
     consul.consul("kv", "put", "greeting", "hello", pod="consul-client-0")
     assert consul.consul("kv", "get", "greeting") == "hello\n"
