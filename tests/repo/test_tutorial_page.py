@@ -15,6 +15,13 @@ def test_every_block_belongs_to_a_step(page: Path) -> None:
     assert all(step.expected for step in found)
 
 
+@pytest.mark.parametrize("heading", ["3. Store a value", "5. Change a setting"])
+def test_the_tutorial_for_your_own_cluster_repeats_the_tested_blocks(heading: str) -> None:
+    (step,) = (step for step in steps(PAGES[0]) if step.heading == heading)
+    expected = "\n".join(step.expected)
+    assert f"```sh\n{step.commands}```\n\n```text\n{expected}\n```" in PAGES[0].with_name("your-cluster.md").read_text()
+
+
 def test_the_steps_share_a_shell(tmp_path: Path) -> None:
     first = Step("1. Set", "name=web\necho other; echo '  a   (1)  b' >&2\n", ["a (…) b"])
     follow([first, Step("2. Use", "echo $name\n", ["web"])], tmp_path, clean_environment(), tmp_path)
