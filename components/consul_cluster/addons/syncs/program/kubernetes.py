@@ -4,6 +4,7 @@ https://kubernetes.io/docs/reference/using-api/api-concepts/#efficient-detection
 """
 
 import json
+import time
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass, replace
 from threading import Event
@@ -26,6 +27,14 @@ _WATCH_SECONDS = 20
 
 # The version of a watch is too old, or newer than the cluster's.
 _EXPIRED = (410, 504)
+
+_TOO_MANY_REQUESTS = 429
+
+# After a watch that has failed midway, only the regular end of the next one is a success. So that one is short.
+_TRIAL_SECONDS = 2
+
+# A watch that ends sooner, and without an event, has failed. client-go has the same rule.
+_SHORTEST_SECONDS = 1
 
 
 @dataclass(frozen=True)
@@ -106,6 +115,7 @@ class Watch(Generic[T]):
         self._client, self._query, self._namespaces, self._convert = client, query, {*namespaces}, convert
         self._cache: dict[Name, tuple[str, T]] = {}
         self._version = ""
+        self._on_trial = False
         self._listed = Event()
         self._on_list: Callable[[], None] = lambda: None
         self._on_change: Callable[[Name, T | None, T | None], None] = lambda _name, _old, _new: None
@@ -158,16 +168,18 @@ class Watch(Generic[T]):
         return name_of(found).namespace in self._namespaces
 
     def _follow(self, opened: Callable[[], None]) -> None:
-        """List the objects if necessary, and then make one watch."""
-        if not self._version:
+        """List the objects if necessary, and then make one watch. After an error but 429, the next call lists again."""
+        if is_new_list := not self._version:
             self._list()
         before = self._version
         try:
             self._watch(opened)
         except StatusError as error:
-            if error.status not in _EXPIRED:
+            if error.status != _TOO_MANY_REQUESTS:
+                self._version = ""
+            # It is normal that a version expires, but not that of a new list.
+            if error.status not in _EXPIRED or is_new_list:
                 raise
-            self._version = ""
         if self._version == before and self._is_ahead():
             self._version = ""
 
@@ -182,21 +194,33 @@ class Watch(Generic[T]):
         self._on_list()
 
     def _watch(self, opened: Callable[[], None]) -> None:
+        seconds = _TRIAL_SECONDS if self._on_trial else _WATCH_SECONDS
+        before, began = self._version, time.monotonic()
         path = self._query.path(
-            watch="true", allowWatchBookmarks="true", timeoutSeconds=_WATCH_SECONDS, resourceVersion=self._version
+            watch="true", allowWatchBookmarks="true", timeoutSeconds=seconds, resourceVersion=before
         )
-        with self._client.open("GET", path, accept=self._query.accept(), seconds=_WATCH_SECONDS + 5) as response:
-            opened()
+        with self._client.open("GET", path, accept=self._query.accept(), seconds=seconds + 5) as response:
+            if not self._on_trial:
+                opened()
+            self._on_trial = True
             for line in response:
-                if not line.endswith(b"\n"):
-                    raise SyncError("Kubernetes has ended a watch in the middle of an event")
-                event = json.loads(line)
-                kind, found = event["type"], event["object"]
-                if kind == "ERROR":
-                    raise StatusError(self._client.server.title, found.get("code", 0), found.get("message", ""))
-                if kind != "BOOKMARK" and self._is_followed(found):
-                    self._apply(found, deleted=kind == "DELETED")
-                self._version = _version(found)
+                self._receive(line)
+        if self._version == before and time.monotonic() - began < _SHORTEST_SECONDS:
+            self._version = ""
+            raise SyncError("Kubernetes has ended a watch at once, without an event")
+        self._on_trial = False
+
+    def _receive(self, line: bytes) -> None:
+        if not line.endswith(b"\n"):
+            raise SyncError("Kubernetes has ended a watch in the middle of an event")
+        event = json.loads(line)
+        kind, found = event["type"], event["object"]
+        if kind == "ERROR":
+            self._client.pause(found.get("details", {}).get("retryAfterSeconds"))
+            raise StatusError(self._client.server.title, found.get("code", 0), found.get("message", ""))
+        if kind != "BOOKMARK" and self._is_followed(found):
+            self._apply(found, deleted=kind == "DELETED")
+        self._version = _version(found)
 
     def _apply(self, found: Json, *, deleted: bool) -> None:
         name = name_of(found)

@@ -1,6 +1,5 @@
 """The rounds of the rules sync. Each namespace has its own, so that no team waits for another."""
 
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
@@ -17,9 +16,34 @@ _MOST_BYTES = 4_000_000
 
 _MOST_PASSES = 5
 
-# Consul answers 500 for a wrong entry, but also if a server cannot reach the leader.
-_SERVER_FAILURE = re.compile(
-    r"rpc error getting client|(No cluster leader|leadership lost while committing log|EOF|i/o deadline reached)$"
+# Consul answers 500 or 403 for a wrong entry, but also for failures of its own, whose messages end with one of these.
+_SERVER_FAILURES = (
+    # Raft: api.go in hashicorp/raft.
+    "node is not the leader",
+    "leadership lost while committing log",
+    "leadership transfer in progress",
+    "raft is already shutdown",
+    "timed out enqueuing operation",
+    "snapshot restored while committing log",
+    # Consul: agent/structs/errors.go and agent/consul/rpc.go.
+    "No cluster leader",
+    "Raft leader not found in server lookup mapping",
+    "Not ready to serve consistent reads",
+    "shutdown waiting for leader",
+    "Intentions are read only while being upgraded to config entries",
+    "ACL not found",
+    # The connection from a server to the leader.
+    "EOF",
+    "i/o deadline reached",
+    "i/o timeout",
+    "connection reset by peer",
+    "broken pipe",
+    "use of closed network connection",
+    "connection is shut down",
+    "connection write timeout",
+    "keepalive timeout",
+    "session shutdown",
+    "stream closed",
 )
 
 
@@ -39,7 +63,8 @@ class Config:
 
 def is_refusal(error: StatusError) -> bool:
     """Return whether a write has failed because of its entry."""
-    return error.status in (400, 403) or (error.status == 500 and not _SERVER_FAILURE.search(error.reason))
+    is_failure = "rpc error getting client" in error.reason or error.reason.endswith(_SERVER_FAILURES)
+    return error.status == 400 or (error.status in (403, 500) and not is_failure)
 
 
 class RulesSync(Sync[str]):
