@@ -11,12 +11,13 @@ from tools.commands import run
 # The version from which the journey upgrades: the last release, or a later commit of main.
 LAST_RELEASE = "48fe36ba758dc0c34889cdd51ed8f8faa7db4503"
 
-# A version for each format of the state. The area `upgrades` has those that are older than LAST_RELEASE.
+# A version for each format of the state. The area `upgrades` has those that the journey does not try.
 FORMAT_1 = "3cf81a1a874c7aefca692bb6f727febc2a460d76"
 FORMAT_2 = "5e120b35cac1b7c69c135b68430a2409e4bf716f"
 FORMAT_3 = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
 FORMAT_4 = "f0fc94dd28b11271fa90601e0314a27da28ee535"
 FORMAT_5 = "48fe36ba758dc0c34889cdd51ed8f8faa7db4503"
+FORMAT_6 = "ed505914d0452bc9b8022423ff402a72cf663783"
 
 _GIT_SECONDS = 120
 
