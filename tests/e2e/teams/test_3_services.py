@@ -81,7 +81,7 @@ def test_blue_and_green(stack, books):
         ):
             wait_for_pods(books, "blue")
             wait_for_pods(books, "green", host="api-preview")
-            wait_for_event(books, "Normal", "No transparent call differs")
+            wait_for_event(books, "Normal", "Transparent traffic follows")
             assert "leads to api-preview" in explained(stack, "books/shopper", "api-preview:80")
             apply(books, rules("colors", live | {"DefaultSubset": "green"}, preview))
             assert answers(books, count=200).keys() <= {"blue", "green"}
@@ -98,7 +98,7 @@ def test_a_canary_with_its_own_account(stack, books):
             assert "none to the pods of canary" in failure(stack, "books/shopper", "api")
             with running(books, rules("split", *map(http, ("api", "stable", "canary")), splitter)):
                 wait_for("answers of both", lambda: answers(books, count=60).keys() == {"stable", "canary"}, 45)
-                wait_for_event(books, "Normal", "No transparent call differs")
+                wait_for_event(books, "Normal", "Transparent traffic follows")
             books.kubectl("delete", "pod/stable", "--wait=false")
             wait_for_pods(books, "canary")
 
@@ -126,7 +126,7 @@ def test_session_affinity_by_a_resolver(books):
             books, rules("sticky", http("api"), {"Kind": "service-resolver", "Name": "api", "LoadBalancer": balancer})
         ):
             wait_for("one pod", lambda: answers(books) in ({"blue": 20}, {"green": 20}), 30)
-            wait_for_event(books, "Normal", "No transparent call differs")
+            wait_for_event(books, "Normal", "Transparent traffic follows")
 
 
 def test_an_alias_and_endpoints_by_hand_lead_into_the_mesh(mesh, books):

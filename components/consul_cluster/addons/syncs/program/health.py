@@ -47,7 +47,7 @@ def answer(path: str, sync: str, tasks: Sequence[Task]) -> tuple[int, str]:
 
 
 def serve(host: str, port: int, sync: str, tasks: Tasks) -> None:
-    """Answer requests for good; without `host`, at all addresses."""
+    """Answer requests until the process ends; without `host`, at all addresses."""
 
     class Handler(BaseHTTPRequestHandler):
         timeout = 10
@@ -68,7 +68,7 @@ def serve(host: str, port: int, sync: str, tasks: Tasks) -> None:
         daemon_threads = True
 
         def handle_error(self, request: Any, client_address: Any) -> None:
-            """Keep callers that hang up out of the log."""
+            """Keep clients that disconnect out of the log."""
 
     dual = not host and socket.has_dualstack_ipv6()
     server = Server((host, port), Handler, bind_and_activate=False)

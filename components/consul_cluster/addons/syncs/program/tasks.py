@@ -1,4 +1,4 @@
-"""Work that a thread repeats for good, with a record of its successes and failures."""
+"""Work that a thread repeats until the process ends, with a record of its successes and failures."""
 
 import logging
 import math
@@ -61,7 +61,7 @@ class Task:
         log.error("%s: a round has failed, trying again: %s", self.name, error, exc_info=unexpected)
 
     def limit_calls(self) -> None:
-        """Set the time limit for the calls of this thread."""
+        """Set the time limit for the requests of this thread."""
         time_limit_seconds.set(min(_LIMIT_STEP_SECONDS * (self.failures + 1), _LONGEST_LIMIT_SECONDS))
 
     def run(self, loop: Callable[[], None]) -> None:

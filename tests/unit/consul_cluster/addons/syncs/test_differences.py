@@ -55,7 +55,7 @@ def test_a_service_that_is_followed_gets_no_warning(made, options):
         (service("blue"), {"pods": [BLUE, GREEN], "entries": [STICKY]}, "does not select"),
         (service("blue canary"), {"pods": [BLUE, CANARY]}, "none to the pods of canary"),
         (service("blue canary"), {"pods": [BLUE, CANARY], "entries": [STICKY]}, "none to the pods of canary"),
-        (service("blue outside"), {}, "Some selected pods get no calls"),
+        (service("blue outside"), {}, "Some selected pods get no traffic"),
         (service("blue", {80: 8080, 90: 9090}), {}, "port 90 reach the pods' port 8080, not 9090. Move the port 90"),
         (service("blue", {80: 8080, 90: 9080}), {"pods": [TWO_PORTS]}, "not 9080. List api:8080, api:9080"),
         (service("blue", {90: 9080}), {"pods": [TWO_PORTS]}, "closed port 9080. List api:8080, api:9080"),

@@ -29,7 +29,7 @@ def destinations(state: MeshState) -> dict[Name, str]:
 
 
 def _destination(name: Name, state: MeshState) -> str:
-    """Return the service for a Service, if any. While its pods join the mesh, calls move when the first is ready."""
+    """Return the service for a Service, if any. While its pods join the mesh, traffic moves once one is ready."""
     endpoints = state.endpoints_of[name]
     selected = [(each.service, each.ready) for each in endpoints]
     counts = Counter(service for service, ready in selected if service and ready)
@@ -44,12 +44,12 @@ def _destination(name: Name, state: MeshState) -> str:
         oldest = min(proxy.create_index for proxy in state.proxies_of[service])
         return state.has_transparent_caller(service), counts[service], -oldest
 
-    # An address can lead to only one service. Without one, all calls would fail.
+    # An address can route to only one service. Without one, all connections would fail.
     return max(sorted(counts), key=rank)
 
 
 def _has_routes(name: Name, state: MeshState) -> bool:
-    """Return whether an entry routes the calls for a Service's name, and no other namespace has pods of this name.
+    """Return whether an entry routes the traffic for a Service's name, and no other namespace has pods of this name.
 
     A team's entry does not capture a Service that selects pods in another namespace.
     """

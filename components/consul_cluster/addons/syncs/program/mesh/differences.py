@@ -1,4 +1,4 @@
-"""Where a transparent call does not do what its Service says: docs/how-to/addons/transparent-proxy.md. Pure.
+"""Where transparent traffic does not do what its Service says: docs/how-to/addons/transparent-proxy.md. Pure.
 
 The mesh sync reports these differences in Events, and `explain` fails at them.
 """
@@ -19,25 +19,25 @@ _DNS_PORT = 53
 _MOST_NAMES = 3
 
 _OPEN_PORT = "give the pods another port in consul-cluster/open-ports, and that port a Service of its own"
-_NEAR = f"Remove {{}}. For calls that must stay near the caller, {_OPEN_PORT}"
+_NEAR = f"Remove {{}}. For traffic that must stay near the caller, {_OPEN_PORT}"
 
 # What happens despite each of a Service's `options`, and the remedy for that key. The other options are about zones.
 _OPTIONS = {
     "sessionAffinity": (
-        "the calls of one pod go to any pod",
+        "the connections of one pod go to any pod",
         "Give the service Protocol http, and a service-resolver whose LoadBalancer hashes the SourceIP",
     ),
-    "internalTrafficPolicy": ("calls go to the pods of all nodes", _NEAR),
+    "internalTrafficPolicy": ("traffic goes to the pods of all nodes", _NEAR),
     "publishNotReadyAddresses": (
-        "only healthy instances get calls",
-        "Remove {}, and give the pods consul-cluster/check: tcp, with which they get calls while they are not ready",
+        "only healthy instances get traffic",
+        "Remove {}, and give the pods consul-cluster/check: tcp, so that they get traffic while they are not ready",
     ),
 }
-_ZONES = ("calls go to the pods of all zones", _NEAR)
+_ZONES = ("traffic goes to the pods of all zones", _NEAR)
 
 
 class Difference(NamedTuple):
-    """What happens to a call, and the way that works. `port` is the Service's port, if only that one is affected."""
+    """What happens to a connection, and the remedy. `port` is the Service's port, if only that one is affected."""
 
     text: str
     remedy: str
@@ -46,13 +46,13 @@ class Difference(NamedTuple):
 
 # External addresses cannot be virtual IPs: several Services, or a node, may share one.
 EXTERNAL = Difference(
-    "Calls for a node port, a load balancer or an external IP bypass the mesh, and time out",
-    f"Call the cluster IP of a Service with the type ClusterIP. For calls from outside, {_OPEN_PORT}",
+    "Connections to a node port, a load balancer or an external IP bypass the mesh, and time out",
+    f"Use the cluster IP of a Service with the type ClusterIP. For traffic from outside, {_OPEN_PORT}",
 )
 
 
 def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name, list[Difference]]:
-    """Return the differences of each Service that has any, whether or not anybody calls it."""
+    """Return the differences of each Service that has any, whether or not anybody uses it."""
     ready = {each.proxy.key for own in state.endpoints_of.values() for each in own if each.proxy and each.ready}
     serving = {
         service: {
@@ -75,7 +75,7 @@ def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name
 
 
 def is_called(name: Name, destination: str, state: MeshState) -> bool:
-    """Return whether a pod may call a Service through its transparent proxy."""
+    """Return whether a pod may connect to a Service through its transparent proxy."""
     selected = {each.proxy.service for each in state.endpoints_of[name] if each.proxy}
     services = {destination, state.service_in_dns(state.services[name].external_name), *selected} - {""}
     return any(state.has_transparent_caller(service) for service in services)
@@ -84,13 +84,13 @@ def is_called(name: Name, destination: str, state: MeshState) -> bool:
 def by_pod_address(service: str) -> Difference:
     """Return the difference for a name whose DNS records are the addresses of a service's pods."""
     return Difference(
-        "Calls go to the pods' addresses, so they bypass the mesh, and time out at a closed port",
-        f"Call a Service with a cluster IP, or list {service} in the caller's consul-cluster/upstreams",
+        "Connections go to the pods' addresses, so they bypass the mesh, and time out at a closed port",
+        f"Use a Service with a cluster IP, or list {service} in the caller's consul-cluster/upstreams",
     )
 
 
 def _of_address(service: Service, endpoints: Sequence[Endpoint], state: MeshState) -> Iterator[Difference]:
-    """Yield the addresses of a Service that do not lead into the mesh."""
+    """Yield the addresses of a Service that do not route into the mesh."""
     named = state.service_in_dns(service.external_name)
     if any(each.port and each.port not in state.open_ports_of[each.key] for each in state.proxies_of[named]):
         yield by_pod_address(named)
@@ -101,11 +101,11 @@ def _of_address(service: Service, endpoints: Sequence[Endpoint], state: MeshStat
         yield EXTERNAL
     if not service.cluster_ips:
         text, remedy, _ = by_pod_address(proxy.service)
-        yield Difference(text, f"{remedy}. If nobody calls this Service, remove its ports")
+        yield Difference(text, f"{remedy}. If nobody connects to this Service, remove its ports")
     elif [":" in each for each in service.cluster_ips] != [":" in proxy.address]:
         family = "IPv6" if ":" in proxy.address else "IPv4"
         yield Difference(
-            f"Only the first cluster IP leads into the mesh, and only if it is an {family} address",
+            f"Only the first cluster IP routes into the mesh, and only if it is an {family} address",
             f"Set ipFamilyPolicy to SingleStack, and ipFamilies to [{family}]",
         )
 
@@ -113,42 +113,44 @@ def _of_address(service: Service, endpoints: Sequence[Endpoint], state: MeshStat
 def _of_ports(
     service: Service, destination: str, endpoints: Sequence[Endpoint], state: MeshState
 ) -> Iterator[Difference]:
-    """Yield the ports that do not lead to their targets. Consul looks only at a call's address."""
+    """Yield the ports that do not route to their targets. Consul looks only at a connection's address."""
     if destination and not endpoints and len(service.ports) > 1:
-        yield Difference("Calls for all ports reach the pods' first port", "Keep one port")
+        yield Difference("Connections to all ports reach the pods' first port", "Keep one port")
     for endpoint in endpoints:
         if not (proxy := endpoint.proxy) or (destination and not endpoint.service):
             continue
         for port, target in ((port, endpoint.ports.get(key)) for key, port in service.ports.items()):
             is_open = target in state.open_ports_of[proxy.key]
             if target == proxy.port and port == _DNS_PORT and not is_open:
-                yield Difference(f"Calls for the port {port} bypass the mesh", "Give the Service another port", port)
+                text = f"Connections to the port {port} bypass the mesh"
+                yield Difference(text, "Give the Service another port", port)
             if target is None or target == proxy.port or (is_open and not destination):
                 continue
             if target in proxy.other_ports:
                 listed = f"{proxy.service}:{proxy.port}, {proxy.service}:{target}"
-                remedy = f"List {listed} in the caller's consul-cluster/upstreams, and call {proxy.service}:{target}"
+                remedy = f"List {listed} in the caller's consul-cluster/upstreams, and use {proxy.service}:{target}"
             elif destination:
                 opening = "" if is_open else f", and list {target} in consul-cluster/open-ports"
                 remedy = f"Move the port {port} to a Service of its own{opening}"
             else:
                 remedy = f"Correct the targetPort, or list {target} in consul-cluster/port or consul-cluster/open-ports"
             effect = f"reach the pods' port {proxy.port}, not" if destination else "time out at the closed port"
-            yield Difference(f"Calls for the port {port} {effect} {target}", remedy, port)
+            yield Difference(f"Connections to the port {port} {effect} {target}", remedy, port)
 
 
 def _too_many_services(destination: str, position: int) -> Iterator[Difference]:
     if position > MOST_ADDRESSES:
         yield Difference(
-            f"Calls time out, because {MOST_ADDRESSES} other Services lead to {destination}, and Consul allows no more",
-            "Call one of those, or delete one",
+            f"Connections time out, because {MOST_ADDRESSES} other Services route to {destination}, "
+            "and Consul allows no more",
+            "Use one of those, or delete one",
         )
 
 
 def _of_selector(
     destination: str, endpoints: Sequence[Endpoint], serving: set[Name], state: MeshState
 ) -> Iterator[Difference]:
-    """Yield the differences between the pods that a Service selects, and those that get its calls."""
+    """Yield the differences between the pods that a Service selects, and those that get its traffic."""
     if not endpoints:
         return
     selected = {Name(each.proxy.key.namespace, each.proxy.pod) for each in endpoints if each.proxy}
@@ -161,23 +163,25 @@ def _of_selector(
     ready = {each.service for each in endpoints if each.ready}
     if missed := sorted(ready - {""} - _reached(destination, state)):
         yield Difference(
-            f"All calls go to the service {destination}, and none to the pods of {', '.join(missed[:_MOST_NAMES])}",
+            f"All traffic goes to the service {destination}, and none to the pods of {', '.join(missed[:_MOST_NAMES])}",
             "Give all pods one ServiceAccount, or add a service-splitter with the Service's name, as for a canary",
         )
     if "" in ready:
         yield Difference(
-            "Some selected pods get no calls: they are outside the mesh, or no targetPort is their consul-cluster/port",
+            "Some selected pods get no traffic: they are outside the mesh, "
+            "or no targetPort is their consul-cluster/port",
             "Give all pods the same annotations, or leave these out of the selector",
         )
     if state.calls_transparently(destination, destination):
         yield Difference(
-            f"Calls from the pods of {destination} time out: a transparent proxy does not lead to its own service",
+            f"Connections from the pods of {destination} time out: "
+            "a transparent proxy does not route to its own service",
             f"Add {destination}:PORT to their consul-cluster/upstreams",
         )
 
 
 def _reached(service: str, state: MeshState) -> set[str]:
-    """Return a service, and those to which its routers, splitters and resolvers send calls."""
+    """Return a service, and those to which its routers, splitters and resolvers send traffic."""
     found = [service]
     for name in found:
         found += {target for entry in state.entries_of[name] for target in entry.targets} - {*found}

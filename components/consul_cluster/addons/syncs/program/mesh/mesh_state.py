@@ -1,4 +1,4 @@
-"""What decides where a transparent call goes: Consul's proxies and entries, and Kubernetes' Services. Pure."""
+"""What decides where transparent traffic goes: Consul's proxies and entries, and Kubernetes' Services. Pure."""
 
 import re
 from collections import defaultdict
@@ -38,7 +38,7 @@ class Proxy(NamedTuple):
 class Entry(NamedTuple):
     """A config entry. It gives its name a virtual IP, unless that is `*`, as for proxy-defaults.
 
-    `callers` says of each source whether it may make any calls. `targets` are the services to which it sends calls.
+    `callers` says of each source whether it may connect at all. `targets` are the services that get its traffic.
     """
 
     kind: str
@@ -85,7 +85,7 @@ class Endpoint(NamedTuple):
 
     @property
     def service(self) -> str:
-        """Return the pod's service; empty unless the Service leads to its first port in the mesh."""
+        """Return the pod's service; empty unless the Service routes to its first port in the mesh."""
         return self.proxy.service if self.proxy and self.proxy.port in self.ports.values() else ""
 
 
@@ -179,7 +179,7 @@ def _maps(found: Json, key: str) -> list[Json]:
 
 @dataclass(frozen=True)
 class MeshState:
-    """The mesh at one moment. If too many `services` lead to one service in Consul, the first ones win."""
+    """The mesh at one moment. If too many `services` route to one service in Consul, the first ones win."""
 
     proxies: Sequence[Proxy]
     entries: Sequence[Entry]
@@ -241,7 +241,7 @@ class MeshState:
         return any(self.calls_transparently(caller, service) for caller in callers)
 
     def calls_transparently(self, caller: str, service: str) -> bool:
-        """Return whether a caller may call a service, and has no other way than its transparent proxy.
+        """Return whether a caller may connect to a service, and has no other way than its transparent proxy.
 
         A service counts as its own caller only if an intention names it.
         """

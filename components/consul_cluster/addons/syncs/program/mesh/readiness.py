@@ -79,7 +79,7 @@ def changes(catalog: Catalog, pods: Pods, answers: Answers, unknown: Collection[
 
 
 def _wrong_checks(checks: Sequence[Check], pods: Pods, answers: Answers) -> Iterator[tuple[Check, str]]:
-    """Yield each check whose status must change, with why its instance should get no calls."""
+    """Yield each check whose status must change, with why its instance should get no traffic."""
     services = defaultdict[str, list[Check]](list)
     for check in checks:
         services[check.ServiceName].append(check)

@@ -1,4 +1,4 @@
-"""The Events that tell the owner of a Service where transparent calls differ from it."""
+"""The Events that tell the owner of a Service where transparent traffic differs from it."""
 
 from collections.abc import Callable, Mapping, Sequence
 
@@ -10,7 +10,7 @@ from .differences import MANUAL, differences, is_called
 from .mesh_state import MeshState
 
 _REASON = "TransparentCalls"
-_CLEARED = {"type": "Normal", "reason": _REASON, "message": "No transparent call differs from this Service"}
+_CLEARED = {"type": "Normal", "reason": _REASON, "message": "Transparent traffic follows this Service"}
 
 
 def problems_of(state: MeshState) -> dict[Name, list[str]]:

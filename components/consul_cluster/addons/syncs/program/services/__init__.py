@@ -1,1 +1,1 @@
-"""The sync of Services and external services: ../../../catalog/README.md, Services."""
+"""The Service sync, which also registers external services: ../../../catalog/README.md, Services."""

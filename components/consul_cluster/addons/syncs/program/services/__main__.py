@@ -1,4 +1,4 @@
-"""Run the sync of Services."""
+"""Run the Service sync."""
 
 from ..pod import run
 from .sync import Config, start

@@ -1,4 +1,4 @@
-"""The rounds and the audit of the sync of Services: ../../../catalog/README.md, Services."""
+"""The rounds and the audit of the Service sync: ../../../catalog/README.md, Services."""
 
 import json
 from collections import defaultdict
@@ -28,13 +28,13 @@ _WRITE_SECONDS = 10
 
 @dataclass(frozen=True)
 class Config:
-    """What the sync registers."""
+    """What the Service sync registers."""
 
     node: str
     guard: str
     """The entry of the key-value store that every transaction changes."""
     namespaces: Sequence[str]
-    """Those of the Services. Without any, the sync does not call Kubernetes."""
+    """Those of the Services. Without any, the Service sync sends no request to Kubernetes."""
     external: Sequence[tuple[str, str, str, int]]
     """The ID, the service, the address and the port of each external instance."""
     reserved: str

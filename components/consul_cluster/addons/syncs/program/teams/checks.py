@@ -20,17 +20,17 @@ _MOST_RING_SIZE = 8388608
 _HEADER_NAME = re.compile(r"(?!host\Z)[-\w.]+", re.IGNORECASE)
 _HEADER_VALUE = re.compile(r"(?:[^%\x00-\x1f\x7f-\x9f]|%%|%[A-Z_0-9]+(?:\([^)]*\))?(?::[0-9]+)?%)*+")
 
-# Consul's default, to which the calls of a transparent proxy are redirected.
+# Consul's default, to which the connections of a transparent proxy are redirected.
 _OUTBOUND_PORT = 15001
 
-# Only outgoing calls are redirected to Envoy, and no agent checks a pod. Consul also reads "1" and "t" as true.
+# Only outgoing connections are redirected to Envoy, and no agent checks a pod. Consul also reads "1" and "t" as true.
 _TRUE = ("true", "1", "t")
 _IGNORED_OPTIONS = (
     (
         "TransparentProxy.DialedDirectly",
         _TRUE,
-        "Calls to a pod's address and to NAME.service.consul fail. Remove it, and call a Service with a cluster IP, "
-        "or list the service in consul-cluster/upstreams",
+        "Connections to a pod's address and to NAME.service.consul fail. Remove it, and use a Service with a "
+        "cluster IP, or list the service in consul-cluster/upstreams",
     ),
     ("MutualTLSMode", ("permissive",), "Remove it, and list the service's port in consul-cluster/open-ports"),
     ("Mode", ("transparent",), "Remove it, and give each caller the annotation consul-cluster/mesh: transparent"),
@@ -108,7 +108,7 @@ def ignored_options(entry: Json) -> Iterator[str]:
     if any(
         _number(each, "outboundlistenerport") not in (0, _OUTBOUND_PORT) for each in _below(entry, "transparentproxy")
     ):
-        yield "TransparentProxy.OutboundListenerPort makes all transparent calls fail. Remove it"
+        yield "TransparentProxy.OutboundListenerPort makes all transparent connections fail. Remove it"
 
 
 def _form_problem(value: Any, team: Team) -> str:
@@ -145,7 +145,7 @@ def _foreign_keys(entry: Json) -> Iterator[str]:
 
 
 def _targets(entry: Json) -> Iterator[Any]:
-    """Yield the services of this cluster to which a router, a splitter or a resolver sends calls."""
+    """Yield the services of this cluster to which a router, a splitter or a resolver sends traffic."""
     failovers = _below(entry, "failover", "*")
     places = [*_below(entry, "routes", "destination"), *_below(entry, "splits|redirect"), *failovers]
     for place in flattened([*places, *_below(failovers, "targets")]):
