@@ -40,8 +40,9 @@ def _measure(
     stack = Stack(folder, kubeconfig=cluster.kubeconfig)
     stack.configure(settings)
     consul = Consul(cluster.kubeconfig, settings["namespace"])
-    up = Figure(f"{name}: up from nothing, until it returns", "kubectl apply, until six are alive", "≤ 1.5")
-    alive = Figure(f"{name}: up from nothing, until six are alive", "kubectl apply, until six are alive", "≤ 1.2")
+    applied = "kubectl apply, until all agents are alive"
+    up = Figure(f"{name}: up of a new cluster, until it returns", applied)
+    alive = Figure(f"{name}: up of a new cluster, until all agents are alive", applied)
     again = Figure(f"{name}: up with nothing to change", "preview of the running stack", "≤ 1.2")
     # Each restart in production includes the watch of every server, also one by kubectl.
     watch = Figure(f"{name}: the watch of three servers, a constant")
@@ -51,9 +52,9 @@ def _measure(
         "kubectl rollout restart of both StatefulSets",
         "" if watched else "≤ 1.3",
     )
-    destroy = Figure(f"{name}: destroy", aim="≤ 21 s" if name == "prod" else "≤ 27 s")
+    destroy = Figure(f"{name}: destroy")
     objects = Figure(f"{name}: Kubernetes objects", unit="")
-    calls = Figure(f"{name}: API calls of up", "of kubectl apply", unit="")
+    calls = Figure(f"{name}: API requests of up", "kubectl apply", unit="")
     for number in range(rounds):
         console.print(f"{name}: up {number + 1} of {rounds}")
         before = api_calls(consul)

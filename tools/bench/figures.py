@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from statistics import median
 
-COLUMNS = ("what", "result", "compared with", "its result", "ratio", "aim")
+COLUMNS = ("what", "result", "baseline", "its result", "ratio", "aim")
 """The headings of the cells in `Figure.row`."""
 
 

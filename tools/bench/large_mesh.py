@@ -99,7 +99,7 @@ def _figures(what: str, results: list[_Result], unloaded: list[_Result]) -> list
     return [
         Figure(f"{what}: instances that were absent", aim="≤ 0", unit="", samples=[worst.absent]),
         Figure(f"{what}: restarted agents", aim="≤ 0", unit="", samples=[worst.restarted]),
-        Figure(f"{what}: failed calls", aim="≤ 0", unit="", samples=[worst.failed_calls]),
+        Figure(f"{what}: failed requests", aim="≤ 0", unit="", samples=[worst.failed_calls]),
         Figure(f"{what}: new streams", unit="", samples=[worst.streams]),
         Figure(f"{what}: incomplete streams", aim="≤ 0", unit="", samples=[worst.incomplete]),
         Figure(f"{what}: longest time without a stream", aim="≤ 30 s", samples=[worst.stale_seconds]),

@@ -28,9 +28,9 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         stack.configure(E2E_DEVELOPMENT)
     empty = stack_of("empty", "import pulumi\n", folder)
 
-    without = Figure("preview of a new stack, no cluster", "of an empty program", "≤ 3")
-    within = Figure("preview of a new stack, on a cluster", "of an empty program", "≤ 3")
-    judged = Figure("preview of a new stack with the policy pack, no cluster", "without it")
+    without = Figure("preview of a new stack, no cluster", "an empty program", "≤ 3")
+    within = Figure("preview of a new stack, on a cluster", "an empty program", "≤ 3")
+    judged = Figure("preview of a new stack with the policy pack, no cluster", "without the policy pack")
     made = Figure("make preview STACK=prod", aim="≤ 10 s")
     for number in range(rounds):
         console.print(f"preview {number + 1} of {rounds}")
@@ -49,9 +49,7 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
 
 def compare_work(stack: Stack, folder: Path, rounds: int) -> Figure:
     """Compare the processor time of a stack's preview with that of a program that only registers the same objects."""
-    work = Figure(
-        "preview of a new stack, processor time, no cluster", "of a bare program with the same objects", "≤ 1.2"
-    )
+    work = Figure("preview of a new stack, processor time, no cluster", "a bare program with the same objects", "≤ 1.2")
     steps = json.loads(stack.pulumi("preview", "--json").stdout)["steps"]
     bare = stack_of("bare", bare_program(step["newState"] for step in steps), folder)
     for _ in range(rounds):

@@ -56,11 +56,11 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
 
 
 def _measure(mesh: Consul, rounds: int, console: Console) -> list[Figure]:
-    through, direct, against = "127.0.0.1:5432", f"{mesh.address('direct')}:8080", "a direct call"
+    through, direct, against = "127.0.0.1:5432", f"{mesh.address('direct')}:8080", "a direct request"
     typical = Figure("mesh: latency, median", against, unit="ms")
     slow = Figure("mesh: latency, 99th percentile", against, unit="ms")
     fresh = Figure("mesh: latency with a new connection, median", against, unit="ms")
-    rate = Figure(f"mesh: requests a second, {_AT_ONCE} at a time", "direct calls", unit="thousand")
+    rate = Figure(f"mesh: requests a second, {_AT_ONCE} at a time", "direct requests", unit="thousand")
     busy = Figure("mesh: Envoy's processor time for 1000 requests", unit="ms")
     idle = Figure("mesh: Envoy's processor time, idle", unit="ms/s")
     memory = Figure("mesh: Envoy's memory", unit="MiB")

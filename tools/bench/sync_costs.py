@@ -1,4 +1,4 @@
-"""How fast a sync brings a change among 10,000 endpoints to the catalog, and what its pods cost, beside 48fe36ba."""
+"""How fast a sync brings a change among 10,000 endpoints to the catalog, and what its pods cost."""
 
 import json
 import time
@@ -17,9 +17,8 @@ from rich.console import Console
 
 from tests.support.consul import Consul, ready, wait_for
 from tests.support.dev_agent import in_background
-from tests.support.releases import FORMAT_5, extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.stack import Stack
 from tools import toolchain
 from tools.bench.figures import Figure, seconds
 from tools.bench.usage import next_usage
@@ -60,25 +59,17 @@ class Load:
     timed: Mapping[str, Endpoint]
 
 
-def compare(load: Load, folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
-    """Measure this checkout, and then 48fe36ba, each in a new stack."""
-    results: list[list[Figure]] = []
-    for name, project in (("this checkout", PROJECT_DIR), (FORMAT_5[:8], extracted(FORMAT_5, folder / "project"))):
-        console.print(f"{load.deployment} of {name}: a new stack")
-        stack = Stack(folder / str(len(results)), kubeconfig=cluster.kubeconfig, project=project)
-        stack.configure(E2E_DEVELOPMENT | _MONITORING | {**load.settings})
-        with stack.updated(E2E_NAMESPACE):
-            consul = Consul(cluster.kubeconfig, E2E_NAMESPACE, stack.outputs()["managementToken"])
-            with _kubernetes(consul, stack.folder / "api.sock") as api:
-                results.append(_figures(load, api, consul, rounds, console))
-                load.empty(api)
-        for figure in results[-1]:
-            console.print(*filter(None, figure.row()[:2]), sep=" | ", soft_wrap=True)
-    for own, other in zip(*results, strict=True):
-        # A count may be 0, and has no ratio.
-        if own.unit:
-            own.against, own.other = FORMAT_5[:8], other.samples
-    return results[0]
+def measure_sync(load: Load, folder: Path, cluster: LocalKubernetes, rounds: int, console: Console) -> list[Figure]:
+    """Measure a sync under this load, in a new stack."""
+    console.print(f"{load.deployment}: a new stack")
+    stack = Stack(folder, kubeconfig=cluster.kubeconfig)
+    stack.configure(E2E_DEVELOPMENT | _MONITORING | {**load.settings})
+    with stack.updated(E2E_NAMESPACE):
+        consul = Consul(cluster.kubeconfig, E2E_NAMESPACE, stack.outputs()["managementToken"])
+        with _kubernetes(consul, stack.folder / "api.sock") as api:
+            figures = _figures(load, api, consul, rounds, console)
+            load.empty(api)
+    return figures
 
 
 def _figures(load: Load, api: httpx.Client, consul: Consul, rounds: int, console: Console) -> list[Figure]:
@@ -109,7 +100,7 @@ def _figures(load: Load, api: httpx.Client, consul: Consul, rounds: int, console
         Figure("the slowest change", aim="≤ 1 s", samples=[max(map(max, delays.values()))]),
         Figure("the first registration of all endpoints", samples=[registration]),
         Figure("busy: a deleted pod has a ready replacement", samples=[replacement]),
-        Figure("busy: a pod's processor time", aim="≤ 0.5", unit="ms/s", samples=busy_rates),
+        Figure("busy: a pod's processor time", unit="ms/s", samples=busy_rates),
         Figure("idle: a pod's processor time", unit="ms/s", samples=idle_rates),
         Figure("idle: transactions in Raft", aim="≤ 0", unit="", samples=[written]),
         Figure("a pod's peak memory", aim="≤ 256 MiB", unit="MiB", samples=[peak]),

@@ -17,7 +17,7 @@ from tests.support.settings import E2E_NAMESPACE
 from tools.bench.figures import Figure
 from tools.bench.simulated_pods import identity
 from tools.bench.simulation import SLICE_ENDPOINTS, simulated_slice
-from tools.bench.sync_costs import Endpoint, Load, compare, slices_path
+from tools.bench.sync_costs import Endpoint, Load, measure_sync, slices_path
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _PODS, _SERVICES, _NAMESPACE = 10_000, 200, "mesh"
@@ -42,7 +42,8 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
     """Register the pods. In each round, toggle one of them four times, while others change."""
     settings = with_mesh({"serverResources": {"requests": {"cpu": "100m"}, "limits": {"memory": "2Gi"}}})
     busy, timed = [*map(_endpoint, range(1, _PODS, 51))], {"a change": _endpoint(0)}
-    return compare(Load("consul-mesh-sync", settings, _fill, _empty, busy, timed), folder, cluster, rounds, console)
+    load = Load("consul-mesh-sync", settings, _fill, _empty, busy, timed)
+    return measure_sync(load, folder, cluster, rounds, console)
 
 
 def _service(number: int) -> str:

@@ -1,4 +1,4 @@
-"""The sync of Services with 10,000 endpoints."""
+"""The Service sync with 10,000 endpoints."""
 
 from pathlib import Path
 from typing import Any
@@ -9,7 +9,7 @@ from rich.console import Console
 from tests.support.consul import Consul, wait_for
 from tests.support.services import endpoints, service
 from tools.bench.figures import Figure
-from tools.bench.sync_costs import Endpoint, Load, compare, slices_path
+from tools.bench.sync_costs import Endpoint, Load, measure_sync, slices_path
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _NAMESPACES = [f"team-{number}" for number in range(50)]
@@ -27,7 +27,8 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         "a change in the busy namespace": _endpoint(_BUSY, _SERVICES[0], 0),
     }
     cluster.kubectl.apply([{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": n}} for n in _NAMESPACES])
-    figures = compare(Load("consul-sync", settings, _fill, _empty, busy, timed), folder, cluster, rounds, console)
+    load = Load("consul-sync", settings, _fill, _empty, busy, timed)
+    figures = measure_sync(load, folder, cluster, rounds, console)
     cluster.kubectl.run("delete", "namespaces", "--wait=false", *_NAMESPACES)
     return figures
 
