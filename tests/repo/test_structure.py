@@ -56,3 +56,8 @@ def test_only_the_engine_uses_the_internals_of_pulumi() -> None:
     internals = re.compile(r"pulumi\.runtime\b(?!\.is_dry_run)|pulumi\.UNKNOWN|\.future\(|PULUMI_OPTION")
     files = [PROJECT_DIR / "__main__.py", *PACKAGE.rglob("*.py"), *(PROJECT_DIR / "plugin").rglob("*.py")]
     assert {path.parent for path in files if internals.search(path.read_text())} == {PACKAGE / "engine"}
+
+
+def test_kubectl_reads_no_raw_path() -> None:
+    """Up to version 1.33, `kubectl get --raw` drops the path of the server's URL, and so can ask another cluster."""
+    assert [path.name for path in PACKAGE.rglob("*.py") if re.search(r"""["']--raw""", path.read_text())] == []
