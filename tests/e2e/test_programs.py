@@ -181,15 +181,25 @@ class Restart:
     second_updates: dict[str, str]
     updates: dict[str, str]
 
-    def excuse_a_long_outage(self, program: str) -> None:
-        """Skip the test if a program lost its lock in an outage that is longer than its page says it survives."""
-        lost = self.holders_after[program] != self.holders_before[program]
-        if lost and self.name == "servers" and self.seen.outage_seconds > SURVIVED_SECONDS.get(program, inf):
-            pytest.skip(f"the servers were away for {self.seen.outage_seconds:.0f} s")
+    @property
+    def outlasted_a_lock(self) -> bool:
+        """Return whether a program lost its lock in an outage that is longer than its page says it survives."""
+        lost = [name for name in LOCKS if self.holders_after[name] != self.holders_before[name]]
+        survived = [SURVIVED_SECONDS.get(name, inf) for name in lost]
+        return self.name == "servers" and bool(lost) and self.seen.outage_seconds > max(survived)
 
 
 @pytest.fixture(scope="module", params=RESTARTS)
 def restart(world: World, request: pytest.FixtureRequest) -> Restart:
+    """Return a restart that the pages promise to survive. After three long outages, the tests fail."""
+    for attempt in range(3):
+        result = restarted(world, request.param, attempt)
+        if not result.outlasted_a_lock:
+            break
+    return result
+
+
+def restarted(world: World, part: str, attempt: int) -> Restart:
     """Restart a part of Consul under the programs, and then change the service and the key that they follow."""
     consul, updates = world.consul, {name: world.programs[name] for name in UPDATES}
     for program in updates.values():
@@ -201,19 +211,17 @@ def restart(world: World, request: pytest.FixtureRequest) -> Restart:
         wait_for(f"lock of {name}", lambda name=name: holder(consul, name)[0])
     before = {name: holder(consul, name) for name in LOCKS}
     with watched(consul, world.probes()) as seen:
-        RESTARTS[request.param](consul)
+        RESTARTS[part](consul)
         consul.wait_healthy()
     with outlasting_sessions(consul):
-        world.change(request.param)
+        world.change(f"{part}-{attempt}")
     after = {name: holder(consul, name) for name in LOCKS}
     second = {name: program.check(consul, check=False) for name, program in updates.items()}
     printed = {name: finish(consul, program) for name, program in updates.items()}
     absences = {name: round(seconds) for name, seconds in seen.absence_seconds.items()}
     wrong = {name: len(answers) for name, answers in seen.wrong.items()}
-    print(
-        f"\n{request.param}: seconds of absence {absences}, of outage {seen.outage_seconds:.0f}; wrong answers {wrong}"
-    )
-    return Restart(request.param, seen, before, after, second, printed)
+    print(f"\n{part}: seconds of absence {absences}, of outage {seen.outage_seconds:.0f}; wrong answers {wrong}")
+    return Restart(part, seen, before, after, second, printed)
 
 
 def finish(consul: Consul, program: Program) -> str:
@@ -224,13 +232,11 @@ def finish(consul: Consul, program: Program) -> str:
 
 @pytest.mark.parametrize("name", LOCKS)
 def test_the_lock_keeps_its_holder(restart: Restart, name: str) -> None:
-    restart.excuse_a_long_outage(name)
     assert restart.holders_after[name] == restart.holders_before[name]
 
 
 @pytest.mark.parametrize("name", UPDATES)
 def test_an_update_keeps_others_out_and_succeeds(restart: Restart, name: str) -> None:
-    restart.excuse_a_long_outage(name)
     refusal, success = UPDATES[name]
     assert refusal in restart.second_updates[name]
     assert success in restart.updates[name]
