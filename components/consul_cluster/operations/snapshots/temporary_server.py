@@ -22,6 +22,7 @@ _OF_SERVERS_ONLY = ("affinity", "topologySpreadConstraints", "initContainers")
 
 # The server accepts the management token of the cluster, so the same calls work for both. Consul creates this token
 # again after it has restored a snapshot. If it cannot read a complete snapshot, the server ends: its log says why.
+# The mesh is off. Otherwise the server would use the Vault of the snapshot's CA, with the token in the snapshot.
 _RESTORE = with_library(f"""
 cd /tmp
 cat >file.snap
@@ -29,9 +30,16 @@ consul snapshot inspect file.snap >/dev/null
 mkdir config
 [ ! -e "$token" ] ||
     jq --raw-input '{{acl: {{enabled: true, tokens: {{initial_management: .}}}}}}' "$token" >config/acl.json
-start_temporary_server {_LEADER_SECONDS} -config-dir=config
+start_temporary_server {_LEADER_SECONDS} -config-dir=config -hcl='connect {{ enabled = false }}'
 consul snapshot restore file.snap || {{ grep ^panic: agent.log || tail agent.log; exit 1; }}
 """)
+
+# Other lines, and the rest of the CA's configuration, have secrets. They stay in the pod.
+_DECODE = """
+set -o pipefail
+consul snapshot decode /tmp/file.snap |
+    jq -c 'select(.Type == "Register"), (select(.Type == "ConnectCAConfig") | .Data |= {Provider})'
+"""
 
 
 @contextmanager
@@ -53,12 +61,21 @@ def temporary_server(server: Server, file: Path) -> Generator[Server]:
 
 
 def registrations_in(temporary: Server) -> list[Registration]:
-    """Return the nodes, services and checks in the snapshot that a temporary server has restored."""
-    # Other lines have secrets. They stay in the pod.
-    lines = temporary.run(
-        """set -o pipefail; consul snapshot decode /tmp/file.snap | jq -c 'select(.Type == "Register").Data'"""
-    )
-    return [json.loads(line) for line in lines.splitlines()]
+    """Return the nodes, services and checks in the snapshot that a temporary server has restored.
+
+    Call this before a restore of all data. Raises OperationError if the snapshot's CA is not Consul's built-in one.
+    """
+    records = [json.loads(line) for line in temporary.run(_DECODE).splitlines()]
+    for provider in (record["Data"]["Provider"] for record in records if record["Type"] == "ConnectCAConfig"):
+        if provider not in ("consul", ""):
+            raise OperationError(
+                f"The snapshot cannot be restored; nothing was changed. Its CA provider is {provider}; allowed: "
+                "consul. This cluster has no access to that CA, so its clients and proxies would get no "
+                "certificates. Switch the old cluster to the built-in CA with consul connect ca set-config, and save a "
+                "new snapshot. Or restore only keys, with consul-cluster restore --prefix: "
+                "docs/how-to/migration.md, If the snapshot cannot be restored"
+            )
+    return [record["Data"] for record in records if record["Type"] == "Register"]
 
 
 def server_template(stateful_set: Mapping[str, Any], labels: Mapping[str, str]) -> dict[str, Any]:
