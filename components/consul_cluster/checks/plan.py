@@ -16,7 +16,7 @@ from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
-from consul_cluster.consul.merged_config import refused_configs, unequal_limits
+from consul_cluster.consul.merged_config import initial_ca_options, refused_configs, unequal_limits
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
@@ -144,6 +144,7 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
     if update.starts_over:
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(facts.naming, settings)
+    yield from initial_ca_options(settings)
     if facts.without_upsert:
         yield (
             f"pulumi-kubernetes {facts.without_upsert} fails to create an object that exists. So pulumi up cannot "

@@ -39,6 +39,15 @@ _OWNED_KEYS = {
 # Without a token, Consul's ACLs refuse these, which only the agent's log tells. With one, the ConfigMap has a secret.
 _REGISTRATIONS = {"check", "checks", "service", "services"}
 
+# The options in `connect.ca_config` that tune Consul's built-in CA. The others are a key with its certificate, or
+# belong to Vault or AWS. Consul also reads the names in the form LeafCertTTL.
+_CA_OPTIONS = (
+    *("csr_max_concurrent", "csr_max_per_second", "disable_cross_signing", "intermediate_cert_ttl", "leaf_cert_ttl"),
+    *("private_key_bits", "private_key_type", "root_cert_ttl", "rotation_period", "skip_validate"),
+)
+
+_CHANGE_CA = "To change the CA of a running cluster, use consul connect ca set-config"
+
 # Stanzas of which this program owns every key, except the cipher suites. Old keys such as acl_datacenter are in `acl`.
 _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.\w+\.(?!tls_cipher_suites\b)")
 
@@ -73,6 +82,14 @@ def refused_configs(naming: Naming, settings: CoreSettings, stanzas: Mapping[str
             if any(f"limits.{key}" in owned for key in size_limits(settings)):
                 reason += ", because maxValueSize is set"
             yield settings.problem(name, NOT_SHOWN, reason)
+        elif unusable := sorted(key for key in _ca_keys(extra) if not _is_ca_option(key)):
+            reason = (
+                f"its connect.ca_config must not have {', '.join(unusable)}: no ConfigMap may have a key or a token, "
+                "and the built-in CA ignores the options of other CAs. Remove them; a running cluster keeps its CA. "
+                f"{_CHANGE_CA}"
+            )
+            allowed = f"in connect.ca_config, only {', '.join(_CA_OPTIONS)}"
+            yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed=allowed)
         elif settings.acl_enabled and (registered := sorted(_REGISTRATIONS & {key.lower() for key in extra})):
             reason = f"it must not have {', '.join(registered)}, which need a token: no ConfigMap may have a secret"
             yield settings.problem(name, NOT_SHOWN, f"{reason}. A service can register itself, with serviceTokens")
@@ -90,6 +107,32 @@ def unequal_limits(naming: Naming, settings: CoreSettings) -> Iterator[str]:
             f"{PROJECT}:serverConfig and clientConfig differ in limits.kv_max_value_size, so a write fails or succeeds "
             "depending on the agent. Set maxValueSize instead"
         )
+
+
+def initial_ca_options(settings: CoreSettings) -> Iterator[str]:
+    """Yield a warning if the servers have options for the CA, which only a new cluster reads."""
+    if keys := sorted(_ca_keys(settings.server_config)):
+        yield (
+            f"{PROJECT}:serverConfig has {', '.join(keys)} in connect.ca_config, which Consul reads only when it forms "
+            f"a new cluster. Remove connect.ca_config afterwards. {_CHANGE_CA}"
+        )
+
+
+def _ca_keys(extra: Mapping[str, Any]) -> set[str]:
+    """Return the keys in `connect.ca_config` that have a value."""
+    configs = [config for connect in _stanzas(extra, "connect") for config in _stanzas(connect, "ca_config")]
+    return {key for config in configs for key, value in config.items() if value not in (None, "")}
+
+
+def _is_ca_option(key: str) -> bool:
+    return key.lower().replace("_", "") in {option.replace("_", "") for option in _CA_OPTIONS}
+
+
+def _stanzas(config: Mapping[str, Any], name: str) -> Iterator[dict[str, Any]]:
+    """Yield the maps under a key in any letter case. Consul also accepts a map inside of a list."""
+    for value in (value for key, value in config.items() if key.lower() == name):
+        listed = cast("list[Any]", value) if isinstance(value, list) else [value]
+        yield from (cast("dict[str, Any]", stanza) for stanza in listed if isinstance(stanza, dict))
 
 
 def _has_blind_watch(extra: Mapping[str, Any]) -> bool:

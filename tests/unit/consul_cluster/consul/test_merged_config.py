@@ -1,11 +1,11 @@
-"""The limits that the cluster's owner may raise, and watches."""
+"""The limits that the cluster's owner may raise, watches, and the options of the CA."""
 
 from typing import Any
 
 import pytest
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.merged_config import unequal_limits
+from consul_cluster.consul.merged_config import initial_ca_options, unequal_limits
 from consul_cluster.consul.outside_agents import outside_config
 from tests.support.add_ons import config_problems, configs_of
 from tests.support.graph import development
@@ -57,3 +57,29 @@ def test_a_limit_of_values_for_one_role_is_a_warning() -> None:
 def test_a_watch_that_would_see_nothing_is_refused(changes: dict[str, Any], refused: bool) -> None:
     problems = config_problems(development(**changes))
     assert ["show its watches nothing" in str(problem) for problem in problems] == [True] * refused
+
+
+@pytest.mark.parametrize("setting", ["server_config", "client_config"])
+@pytest.mark.parametrize(
+    ("config", "key"),
+    [
+        ({"connect": {"ca_config": {"private_key": "hunter2", "leaf_cert_ttl": "1h"}}}, "private_key"),
+        ({"Connect": {"CA_Config": {"PrivateKey": "hunter2"}}}, "PrivateKey"),
+        ({"connect": [{"ca_config": [{"token": "hunter2"}]}]}, "token"),
+        ({"connect": {"ca_config": {"auth_method": {"params": {"jwt": "hunter2"}}}}}, "auth_method"),
+        ({"connect": {"ca_config": {"address": "hunter2", "root_cert": "hunter2"}}}, "address, root_cert"),
+    ],
+)
+def test_a_cas_key_or_another_cas_option_is_refused_and_not_shown(setting: str, config: Any, key: str) -> None:
+    (problem,) = config_problems(development(**{setting: config}))
+    assert f"connect.ca_config must not have {key}:" in str(problem)
+    assert "hunter2" not in f"{problem} {problem.in_python()} {problem!r}"
+
+
+def test_the_options_of_the_built_in_ca_stay_allowed_with_a_warning() -> None:
+    config = {"connect": {"ca_config": {"LeafCertTTL": "24h", "private_key_type": "rsa", "private_key": ""}}}
+    settings = development(server_config=config, client_config=config)
+    assert [*config_problems(settings)] == []
+    (warning,) = initial_ca_options(settings)
+    assert "LeafCertTTL, private_key_type in connect.ca_config, which Consul reads only when it forms" in warning
+    assert [*initial_ca_options(development())] == []
