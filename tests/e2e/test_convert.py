@@ -32,7 +32,6 @@ def converted(part):
 
 @pytest.fixture(scope="module")
 def stack(cluster, tmp_path_factory):
-    cluster.add_provisioner()
     cluster.load_image(toolchain.envoy_image())
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     stack.settings_file.write_text(stack.settings_file.read_text() + converted("--settings"))
@@ -70,6 +69,7 @@ def test_four_services_at_one_port_run_with_their_intentions_and_their_splitter(
     [
         {"transparent_proxy": "false", "connect_service_upstreams": "db:5432,a.svc:2000"},
         {"connect_service": "web,rpc", "connect_service_port": "8080,admin", "connect_service_upstreams": "db:15001"},
+        {"transparent_proxy": "false", "connect_service_upstreams": "db:15001:dc1"},
         {"transparent_proxy_exclude_inbound_ports": "9090,80", "service_tags": r"a\,b,c", "service_meta_v": "1"},
         {"sidecar_proxy_cpu_request": ".4", "sidecar_proxy_memory_limit": "131072Ki"},
     ],

@@ -116,8 +116,17 @@ _BY_HAND = {
         "ingressEnabled",
         "the Ingress has one host with TLS, and the UI stays closed in production: see ingressHost",
     ),
-    "externalServers": ("", "the stack runs its own servers: copy the data to them (docs/how-to/migration.md)"),
-    "server.exposeService server.exposeGossipAndRPCPorts client.exposeGossipPorts client.join": (
+    "externalServers client.join": (
+        "",
+        "the stack runs its own servers, and cannot join others: copy the data to them (docs/how-to/migration.md)",
+    ),
+    "server.exposeService server.exposeGossipAndRPCPorts": (
+        "serverAddresses",
+        "for agents outside Kubernetes, set serverAddresses (docs/how-to/platform.md). The chart also publishes gRPC, "
+        "and with exposeService the HTTP API, which serverAddresses does not. For the API, set uiServiceType outside "
+        "production. No setting publishes gRPC for dataplanes outside Kubernetes",
+    ),
+    "client.exposeGossipPorts": (
         "serverAddresses",
         "agents outside Kubernetes need fixed addresses: set serverAddresses (docs/how-to/platform.md)",
     ),
@@ -146,7 +155,8 @@ _BY_HAND = {
     ),
     "ingressGateways": (
         "apiGateways",
-        "API gateways replace ingress gateways: write their listeners in apiGateways (docs/how-to/addons/gateways.md)",
+        "API gateways replace ingress gateways: pass the IngressGateway objects too, so that the command names the "
+        "intentions to keep, and write their listeners in apiGateways (docs/how-to/addons/gateways.md)",
     ),
     "connectInject.apiGateway.managedGatewayClass apiGateway.managedGatewayClass": (
         "gatewayPods",
@@ -206,14 +216,17 @@ _NEEDLESS = {
     "connectInject.k8sAllowNamespaces connectInject.k8sDenyNamespaces syncCatalog.enabled syncCatalog.default "
     "syncCatalog.toConsul syncCatalog.addK8SNamespaceSuffix syncCatalog.k8sAllowNamespaces "
     "syncCatalog.k8sDenyNamespaces connectInject.apiGateway.managedGatewayClass.serviceType "
-    "apiGateway.managedGatewayClass.serviceType": (
+    "apiGateway.managedGatewayClass.serviceType syncCatalog.syncClusterIPServices "
+    "syncCatalog.syncLoadBalancerEndpoints": (
         "",
         "applied only to the manifests that you convert together with these values",
     ),
     "connectInject controller webhookCertManager tests global.imageK8S global.imageConsulDataplane global.imageEnvoy "
     "global.consulSidecarContainer global.lifecycleSidecarContainer global.consulAPITimeout global.crds global.argocd "
     "global.installK8sNetworkingCRDs global.openshift.crds connectInject.apiGateway.managedGatewayClass.resourceJob "
-    "syncCatalog.resources syncCatalog.logLevel syncCatalog.image": (
+    "syncCatalog.resources syncCatalog.logLevel syncCatalog.image syncCatalog.aclSyncToken syncCatalog.affinity "
+    "syncCatalog.annotations syncCatalog.cleanupNodeOnRemoval syncCatalog.consulWriteInterval syncCatalog.extraLabels "
+    "syncCatalog.nodeSelector syncCatalog.priorityClassName syncCatalog.serviceAccount syncCatalog.tolerations": (
         "",
         "the stack has no webhook or controller, and has its own sidecars (docs/how-to/addons/mesh.md)",
     ),
@@ -251,6 +264,28 @@ HELM_VALUES = {
     **{path: Counterpart(*row, needs_action=False) for paths, row in _NEEDLESS.items() for path in paths.split()},
 }
 """The counterpart of each value, or of each group of values."""
+
+# The keys that get a to do, and have no row of their own. For HashiCorp's chart, these are all in versions up to 2.0.
+_WITHOUT_ROW = {
+    "": "args command containerPorts customLivenessProbe customReadinessProbe customStartupProbe diagnosticMode "
+    "extraDeploy extraEnvVarsCM extraEnvVarsSecret hostAliases initContainers kubeVersion lifecycleHooks "
+    "nodeAffinityPreset podAffinityPreset runtimeClassName schedulerName terminationGracePeriodSeconds",
+    "global.": "cloud dualStack experiments generateManifests generateManifestsStorage imageK8s trustedCAs "
+    "generateManifestsStorageClassName openshift.isOcpGreaterthan4_18 openshift.upgradeTo419From418",
+    "global.metrics.": "agentMetricsRetentionTime disableAgentHostName enableAgentMetrics enableGatewayMetrics "
+    "enableHostMetrics enableTelemetryCollector enabled prefixFilter",
+    "server.": "disableFsGroupSecurityContext persistentVolumeClaimRetentionPolicy ports",
+    "client.": "dataDirectoryHostPath dnsPolicy hostNetwork",
+    "dns.": "additionalSpec annotations clusterIP proxy type",
+    "ui.": "ingress.enabled ingress.pathType metrics.enabled metrics.provider service.additionalSpec service.nodePort",
+    "syncCatalog.": "consulNamespaces consulNodeName consulPrefix ingress k8sPrefix k8sSourceNamespace k8sTag metrics "
+    "nodePortSyncType",
+    "connectInject.apiGateway.managedGatewayClass.": "copyAnnotations deployment mapPrivilegedContainerPorts metrics "
+    "nodeSelector openshiftSCCName resources scaling service.annotations serviceAccount tolerations",
+}
+
+CHART_PATHS = {*HELM_VALUES, *CHART_SECTIONS, *(up + key for up, keys in _WITHOUT_ROW.items() for key in keys.split())}
+"""The values and groups that the charts are known to read."""
 
 _UNKNOWN = Counterpart(
     "", "no setting corresponds to it: do without it, or look for another way in docs/reference/settings.md"

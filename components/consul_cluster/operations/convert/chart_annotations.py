@@ -2,21 +2,16 @@
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from functools import cache
 
-from consul_cluster.addons.catalog.annotation_rules import (
-    ENVOY_RESOURCES,
-    MESH,
-    OPEN_PORTS,
-    PORT,
-    TRANSPARENT,
-    UPSTREAMS,
-)
-from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.addons.catalog.annotation_rules import ENVOY_RESOURCES, MESH, PORT, TRANSPARENT
+from consul_cluster.addons.mesh.names import STATUS_PORT
 from consul_cluster.addons.syncs.program.services.annotations import is_name, meta_pair
 from consul_cluster.all_settings import Settings
-from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, items_of, port_number, target_ports
+from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.naming import Naming
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, items_of, known_ports
 from consul_cluster.operations.convert.copied_values import in_form_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import pod_of
@@ -29,53 +24,55 @@ from consul_cluster.settings.quantities import quantity
 Annotation = tuple[str, str]
 """A name without its prefix, and a value."""
 
+MOST_UPSTREAMS = 50
+"""The limit of the admission policy, in addons/catalog/mesh_rules.py."""
+
+SERVICE_NAME = re.compile(f"(?!(default|{Naming(AGENT, AGENT).reserved_services})$){LABEL}")
+"""The names that a service in the mesh can have."""
+
 OF_PODS = (
-    "connect-inject|connect-service(-port|-upstreams|-tags)?|kubernetes-service|service-(tags|meta-.*|metrics-port)"
-    "|transparent-proxy(-exclude-inbound-ports)?|sidecar-proxy-(cpu|memory)-(request|limit)"
+    "connect-inject|connect-service(-port|-protocol|-upstreams|-tags)?|kubernetes-service|service-(tags|meta-.*)"
+    "|service-metrics-port|transparent-proxy(-exclude-inbound-ports)?|sidecar-proxy-(cpu|memory)-(request|limit)"
 )
 OF_SERVICES = "service-(sync|name|port|tags|meta-.*)"
 """The names of the chart's annotations that this module reads."""
 
-# For the others: a part of the name, the advice, and whether it needs action.
-_ADVICE = (
-    (
-        "exclude-",
-        "there are no outbound exclusions: check these calls against docs/how-to/addons/transparent-proxy.md",
+# For the others that the chart reads on a pod or a Service: their names, the advice, and whether it needs action.
+_ADVICE = {
+    "transparent-proxy-exclude-(outbound-(ports|cidrs)|uids)": (
+        "there are no outbound exclusions: check these connections against docs/how-to/addons/transparent-proxy.md",
         True,
     ),
-    ("metrics|prometheus", f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application", True),
-    ("protocol", "the protocol is a rule: move it to a ServiceDefaults, and convert again", True),
-    (
-        "consul-dns",
-        "pods resolve Consul's names through Kubernetes' DNS: set clusterDns (docs/how-to/addons/dns.md)",
+    "enable-metrics(-merging)?|merged-metrics-port|service-metrics-path|prometheus-(scrape|ca|cert|key)-.*": (
+        f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application",
+        True,
+    ),
+    "consul-dns": ("pods resolve Consul's names only with clusterDns (docs/how-to/addons/dns.md)", False),
+    "consul-sidecar-(cpu|memory)-.*|connect-sync-period": ("the pods do not get this container of the chart", False),
+    ".*(probe|lifecycle|failure-seconds|as-sidecar).*|use-proxy-health-check": (
+        "Envoy starts first and stops last, and probes bypass it",
         False,
     ),
-    ("consul-sidecar-(cpu|memory)", "the converted pods do not have this container of the chart", False),
-    ("probe|lifecycle|failure-seconds|as-sidecar", "Envoy starts first and stops last, and probes bypass it", False),
-    ("", "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md", True),
-)
-
-_ENVOY_PORTS = (str(MESH_PORT), str(STATUS_PORT), str(OUTBOUND_PORT))
-
-_CLOSED = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
-_SECOND_PORT = (
-    f"remove the other ports from this Service. Add each to {PORT} and to its callers' upstreams, or open it and give "
-    "it a Service of its own (docs/how-to/addons/ports.md)"
-)
+    "connect-(inject-mount-volume|service-default-port)|consul-(envoy-proxy-concurrency|namespace|sidecar-(acc|user).*)"
+    "|envoy-extra-args|service-weight|dual-stack|mesh-(inject|service|gateway).*|gateway-(kind|consul|name|wan).*": (
+        "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md",
+        True,
+    ),
+    ".*": ("removed, because the chart ignores this key too", False),
+}
 
 
 def removal_note(document: Document, key: str, value: str, *, is_read: bool) -> Note:
     """Return the note for an annotation that is not converted. `is_read` says that the chart acts on its object."""
     name = key.removeprefix(CHART)
-    if not is_read or value in ("", "false", "tcp") or re.fullmatch(f"{OF_PODS}|{OF_SERVICES}", name):
+    if not is_read or value in ("", "false") or re.fullmatch(f"{OF_PODS}|{OF_SERVICES}", name):
         return Note(document.source, key, "removed, because the key is off or has no effect here", needs_action=False)
-    _, text, needs_action = next(row for row in _ADVICE if re.search(row[0], name))
-    return Note(document.source, key, text, needs_action)
+    return Note(document.source, key, *next(row for names, row in _ADVICE.items() if re.fullmatch(names, name, re.S)))
 
 
-def service_annotations(service: Document) -> Iterator[Annotation | Note]:
-    """Yield the annotations of a Service that the chart syncs."""
-    old = map_at(service.data, "metadata", "annotations")
+def service_annotations(service: Document, sync: Tree) -> Iterator[Annotation | Note]:
+    """Yield the annotations of a Service that the chart syncs. `sync` has the values `syncCatalog`."""
+    old, spec = map_at(service.data, "metadata", "annotations"), map_at(service.data, "spec")
     written, port = text_at(old, f"{CHART}service-name"), text_at(old, f"{CHART}service-port")
     name = written.lower()
     if name and not is_name(name):
@@ -84,29 +81,37 @@ def service_annotations(service: Document) -> Iterator[Annotation | Note]:
     elif name != written:
         yield Note(service.source, f"{CHART}service-name", "printed in lower case, because DNS ignores the case", False)
     yield "service", name if is_name(name) else "true"
-    ports = leaves(map_at(service.data, "spec").get("ports"), in_lists=True)
+    ports = leaves(spec.get("ports"), in_lists=True)
     if port in (text_at(value) for keys, value in ports if keys[1:] in (("name",), ("port",))):
         yield "port", port
     elif port:
         yield Note(service.source, f"{CHART}service-port", "the Service has no such port: write one of its ports")
-    if text_at(service.data, "spec", "type") == "LoadBalancer":
+    if spec.get("externalIPs") or spec.get("type") == "NodePort":
+        text = (
+            "the chart registers the external IPs, or the nodes' addresses with the node port, and the stack registers "
+            "the pods' addresses: for callers outside Kubernetes, use the type LoadBalancer, or set externalServices"
+        )
+        yield Note(service.source, "spec.externalIPs" if spec.get("externalIPs") else "spec.type", text)
+    elif spec.get("type") == "LoadBalancer" and not flag_at(sync, "syncLoadBalancerEndpoints"):
         yield "address", "load-balancer"
     yield from _tags_and_meta(service.source, old)
 
 
 def pod_annotations(pod: MeshPod, mesh: Mesh, values: Tree) -> Iterator[Annotation | Note]:
     """Yield the annotations of a pod in the mesh."""
-    old = pod.annotations
     yield from _ports(pod)
-    yield from _open_ports(pod, old, mesh)
-    yield from _tags_and_meta(pod.document.source, old)
-    yield from _envoy_resources(pod.document.source, old, values)
-    yield from _upstreams(pod, old, mesh)
+    yield "open-ports", ", ".join(pod.open_ports)
+    yield from _tags_and_meta(pod.document.source, pod.annotations)
+    yield from _envoy_resources(pod.document.source, pod.annotations, values)
+    yield from _upstreams(pod, mesh, text_at(values, "global", "datacenter") or "dc1")
 
 
 def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
     source, ports = pod.document.source, [*dict.fromkeys(pod.ports)]
-    if {"", *_ENVOY_PORTS} & {*ports}:
+    # The chart's Envoy has the other ports too.
+    if str(STATUS_PORT) in known_ports(pod_of(pod.document.data)):
+        yield Note(source, "containers", f"Envoy listens on port {STATUS_PORT}: move the application to another port")
+    if {"", *pod.envoy_ports} & {*ports}:
         text = f"the pod's port is unknown, or is one of Envoy's: write another number in {PORT}"
         yield Note(source, f"{CHART}connect-service-port", text)
     else:
@@ -117,50 +122,6 @@ def _ports(pod: MeshPod) -> Iterator[Annotation | Note]:
             "(docs/how-to/addons/ports.md)"
         )
         yield Note(source, f"{CHART}connect-service", text)
-
-
-def _open_ports(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Note]:
-    template = pod_of(pod.document.data)
-    opened = [port_number(template, item) or item for item in re.findall(r"[^\s,]+", text_at(old, OPEN_PORTS))]
-    # Metrics at the service's own port must not open a way around its intentions.
-    for name, kept_closed in (("transparent-proxy-exclude-inbound-ports", ()), ("service-metrics-port", pod.ports)):
-        for port in (port_number(template, item) for item in items_of(old, name)):
-            if port in opened:
-                continue
-            if port in ("", *_ENVOY_PORTS, *kept_closed) or len(opened) >= len(OPEN_PORT_NAMES) or OPEN_PORTS in old:
-                yield Note(pod.document.source, CHART + name, _CLOSED)
-            else:
-                opened.append(port)
-    yield "open-ports", ", ".join(opened)
-    scraped = flag_at(old, "prometheus.io/scrape", default=True)
-    if scraped and text_at(old, "prometheus.io/port") not in ("", str(STATUS_PORT), *opened):
-        text = f"the port is closed: write {STATUS_PORT} for Envoy's metrics, or list the application's in {OPEN_PORTS}"
-        yield Note(pod.document.source, "prometheus.io/port", text)
-    if not pod.transparent:
-        yield Note(pod.document.source, "", _CLOSED, needs_action=False)
-    for service in pod.services:
-        yield from _service_notes(service, pod, opened, mesh)
-
-
-def _service_notes(service: Document, pod: MeshPod, opened: Sequence[str], mesh: Mesh) -> Iterator[Note]:
-    """Yield which calls to the ports of a Service do not arrive."""
-    source, spec = service.source, map_at(service.data, "spec")
-    targets = {port_number(pod_of(pod.document.data), port) for port in target_ports(service)}
-    closed, is_headless = targets - {*opened}, text_at(spec, "clusterIP") == "None"
-    if closed and text_at(spec, "type") in ("LoadBalancer", "NodePort"):
-        yield Note(source, "spec.type", _CLOSED)
-    if closed and spec.get("externalIPs"):
-        yield Note(source, "spec.externalIPs", _CLOSED)
-    if not pod.ports:
-        return
-    if closed - {*pod.ports}:
-        yield Note(source, "spec.ports", f"a port is not in the mesh: {_SECOND_PORT}")
-    elif targets & {*pod.ports} and targets != {pod.ports[0]} and not is_headless:
-        text = f"a transparent proxy reaches only the pod's first port: {_SECOND_PORT}"
-        yield Note(source, "spec.ports", text, needs_action=mesh.has_transparent)
-    if closed and is_headless:
-        text = f"calls to a headless Service bypass the mesh: list the service in its callers' {UPSTREAMS}"
-        yield Note(source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 
 def _tags_and_meta(source: str, old: Tree) -> Iterator[Annotation | Note]:
@@ -217,11 +178,12 @@ def _are_refused(resources: str) -> bool:
     return bool(problems_with({"envoyResources": json.loads(resources)}))
 
 
-def _upstreams(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Note]:
-    source, key = pod.document.source, f"{CHART}connect-service-upstreams"
+def _upstreams(pod: MeshPod, mesh: Mesh, datacenter: str) -> Iterator[Annotation | Note]:
+    source, key, own = pod.document.source, f"{CHART}connect-service-upstreams", re.escape(datacenter)
+    local = rf"(?P<name>{LABEL})(\.svc)?(\.default(\.ns|\.ap)?)*(\.{own}\.dc)? *: *(?P<port>\d{{1,5}})( *: *{own})?"
     wanted: list[tuple[str, str]] = []
-    for index, item in enumerate(items_of(old, "connect-service-upstreams")):
-        if found := re.fullmatch(rf"(?P<name>{LABEL})(\.svc)?(\.default(\.ns|\.ap)?)* *: *(?P<port>\d{{1,5}})", item):
+    for index, item in enumerate(items_of(pod.annotations, "connect-service-upstreams")):
+        if found := re.fullmatch(local, item):
             wanted.append((found["name"], found["port"]))
         else:
             text = (
@@ -242,7 +204,11 @@ def _upstreams(pod: MeshPod, old: Tree, mesh: Mesh) -> Iterator[Annotation | Not
         # With two ports, the annotation would name two ports of the service.
         if name not in several and any(each.startswith(f"{name}:") for each in by_port.values()):
             yield Note(source, key, f"{name} is there twice: call it at the first port")
-        elif 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *_ENVOY_PORTS) and name != "consul":
+        elif len(by_port) == MOST_UPSTREAMS:
+            yield Note(source, key, f"a pod has at most {MOST_UPSTREAMS} upstreams: reach {name} transparently")
+        elif not SERVICE_NAME.fullmatch(name):
+            yield Note(source, key, f"no service in the mesh can have the name {name}: remove this upstream")
+        elif 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *pod.envoy_ports):
             by_port[port] = f"{name}:{port}"
         else:
             yield Note(source, key, f"{name}:{port} is refused: add it to {MESH}, with a free port from 1024 on")

@@ -1,16 +1,21 @@
 """Which pods the chart puts into its mesh, and under which names and ports."""
 
 import re
-from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, PORT
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, OPEN_PORTS, PORT
+from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
 
 CHART_GROUP = "consul.hashicorp.com"
 CHART = f"{CHART_GROUP}/"
+
+# The versions of the images in chart 0.32, which added transparent proxies, and named services after Services.
+_FIRST_WITH_SERVICES = {"image": (1, 10), "imageK8S": (0, 26)}
 
 
 @dataclass(frozen=True)
@@ -31,22 +36,53 @@ class MeshPod:
     @property
     def upstreams(self) -> list[str]:
         """Return the names of the services that the pods list."""
-        return [re.split("[.: ]", item)[0] for item in items_of(self.annotations, "connect-service-upstreams")]
+        names = (re.split("[.: ]", item)[0] for item in items_of(self.annotations, "connect-service-upstreams"))
+        return [name for name in names if name != "prepared_query"]
+
+    @property
+    def envoy_ports(self) -> list[str]:
+        """Return the ports on which the stack's Envoy listens."""
+        return [str(MESH_PORT), str(STATUS_PORT), *([str(OUTBOUND_PORT)] if self.transparent else [])]
+
+    @cached_property
+    def open_ports(self) -> list[str]:
+        """Return the ports that bypass Envoy after the conversion."""
+        if OPEN_PORTS in self.annotations:
+            return [self.number(port) or port for port in re.findall(r"[^\s,]+", text_at(self.annotations, OPEN_PORTS))]
+        ports = [*map(self.number, items_of(self.annotations, "transparent-proxy-exclude-inbound-ports"))]
+        # Metrics at the service's own port must not open a way around its intentions.
+        ports += {*map(self.number, items_of(self.annotations, "service-metrics-port"))} - {*self.ports}
+        return [port for port in dict.fromkeys(ports) if port not in ("", *self.envoy_ports)][: len(OPEN_PORT_NAMES)]
+
+    def number(self, port: str) -> str:
+        """Return the number of a port that may be given by its name; empty if there is no such port."""
+        return _port_number(pod_of(self.document.data), port)
 
 
 class Mesh:
     """The pods of the mesh: by their workload, by each of their names in Consul, and by their Services."""
 
     def __init__(self, inventory: Inventory, values: Tree) -> None:
-        self.pods = [pod for each in inventory.objects if (pod := _mesh_pod(each, inventory, values))]
+        # The key whose image shows a chart that names a service after its first container; empty for later charts.
+        self.old_image = next((f"global.{key}" for key in _FIRST_WITH_SERVICES if _is_old(values, key)), "")
+        found = (_mesh_pod(each, inventory, values, is_old=bool(self.old_image)) for each in inventory.objects)
+        self.pods = [*filter(None, found)]
+        self.joining = [pod for pod in self.pods if MESH not in pod.annotations]
         self.by_workload = {pod.document: pod for pod in self.pods}
-        self.by_service = {(each.namespace, each.name): pod for pod in self.pods for each in pod.services}
+        serving_last = sorted(self.pods, key=lambda pod: bool(pod.ports))
+        self.by_service = {(each.namespace, each.name): pod for pod in serving_last for each in pod.services}
         self.by_name: dict[str, list[MeshPod]] = {}
         for pod in self.pods:
             for name in dict.fromkeys(pod.names):
                 self.by_name.setdefault(name, []).append(pod)
         self.upstreams = {name for pod in self.pods for name in pod.upstreams}
         self.has_transparent = any(pod.transparent for pod in self.pods)
+
+
+def _is_old(values: Tree, key: str) -> bool:
+    image = text_at(values, "global", key)
+    is_official = re.search(r"(^|/)consul(-enterprise|-k8s)?:", image)
+    return bool(is_official) and () < tag_version(image) < _FIRST_WITH_SERVICES[key]
 
 
 def account_of(pod: Tree) -> str:
@@ -60,9 +96,21 @@ def items_of(annotations: Tree, name: str) -> list[str]:
     return [item.strip().replace("\\,", ",") for item in items if item.strip()]
 
 
-def port_number(pod: Tree, port: str) -> str:
-    """Return the number of a port that may be given by its name; empty if there is no such port."""
-    declared = (each for container in list_at(pod, "spec", "containers") for each in list_at(container, "ports"))
+def declared_ports(pod: Tree) -> list[Tree]:
+    """Return the ports of a pod's containers."""
+    return [map_at(port) for container in list_at(pod, "spec", "containers") for port in list_at(container, "ports")]
+
+
+def known_ports(pod: Tree) -> set[str]:
+    """Return the numbers of the ports that a pod's containers declare or probe."""
+    containers = list_at(pod, "spec", "containers")
+    probes = (map_at(each, f"{name}Probe") for each in containers for name in ("readiness", "liveness", "startup"))
+    probed = {text_at(probe, kind, "port") for probe in probes for kind in ("httpGet", "tcpSocket", "grpc")}
+    return {*probed, *(text_at(port, "containerPort") for port in declared_ports(pod))} - {""}
+
+
+def _port_number(pod: Tree, port: str) -> str:
+    declared = declared_ports(pod)
     port = next((text_at(each, "containerPort") for each in declared if port and text_at(each, "name") == port), port)
     return port if re.fullmatch("[1-9][0-9]{0,4}", port) and int(port) < 2**16 else ""
 
@@ -74,7 +122,7 @@ def covers(section: Tree, namespace: str) -> bool:
     return ("*" in allowed or namespace in allowed) and namespace not in denied
 
 
-def _mesh_pod(document: Document, inventory: Inventory, values: Tree) -> MeshPod | None:
+def _mesh_pod(document: Document, inventory: Inventory, values: Tree, *, is_old: bool) -> MeshPod | None:
     """Return what an object's pods are in the mesh; None if they are outside."""
     pod, inject = pod_of(document.data), map_at(values, "connectInject")
     annotations, account = map_at(pod, "metadata", "annotations"), account_of(pod)
@@ -82,44 +130,37 @@ def _mesh_pod(document: Document, inventory: Inventory, values: Tree) -> MeshPod
     joins = flag_at(annotations, CHART_INJECT, default=by_default) and covers(inject, document.namespace)
     if not map_at(pod, "spec") or not (text_at(annotations, MESH) != "false" if MESH in annotations else joins):
         return None
-    services = sorted(
-        (
-            each
-            for each in inventory.services(document)
-            if not flag_at(each.data, "metadata", "labels", f"{CHART}service-ignore")
-        ),
-        key=lambda each: (each.name != account, text_at(each.data, "spec", "clusterIP") == "None", len(each.name)),
-    )
+    ignored = ("metadata", "labels", f"{CHART}service-ignore")
+    services = [each for each in inventory.services(document) if not flag_at(each.data, *ignored)]
+    services.sort(key=lambda each: (each.name != account, is_headless(each), len(each.name)))
     if MESH in annotations:
         return MeshPod(document, [account], [], services, transparent=False)
-    names = (
-        items_of(annotations, "connect-service")
-        or items_of(annotations, "kubernetes-service")
-        or [each.name for each in services[:1]]
-        or [document.name if account == "default" else account]
-    )
+    first = map_at(next(iter(list_at(pod, "spec", "containers")), None))
+    implied = [text_at(first, "name")] if is_old else [each.name for each in services[:1]]
+    names = items_of(annotations, "connect-service") or items_of(annotations, "kubernetes-service") or implied
+    names = names or [document.name if account == "default" else account]
     written = [item.rpartition("=")[2].strip() for item in text_at(annotations, PORT).split(",") if item]
-    ports = written or items_of(annotations, "connect-service-port") or [*_served_ports(pod, services)][:1]
-    transparent = flag_at(inject, "transparentProxy", "defaultEnabled", default=True)
+    # A Service alone proves nothing: the chart needs one even for a pod with only outbound traffic.
+    served = [text_at(port, "containerPort") for port in list_at(first, "ports")]
+    served += [port for each in services for port in target_ports(each) if _port_number(pod, port) in known_ports(pod)]
+    ports = written or items_of(annotations, "connect-service-port") or served[:1]
+    transparent = flag_at(inject, "transparentProxy", "defaultEnabled", default=not is_old)
     for overrides in (inventory.namespace_labels(document.namespace), annotations):
         transparent = flag_at(overrides, f"{CHART}transparent-proxy", default=transparent)
-    return MeshPod(document, names, [port_number(pod, port) for port in ports], services, transparent)
+    return MeshPod(document, names, [_port_number(pod, port) for port in ports], services, transparent)
 
 
 def target_ports(service: Document) -> list[str]:
-    """Return the pods' ports to which a Service leads."""
-    return [text_at(port, "targetPort") or text_at(port, "port") for port in list_at(service.data, "spec", "ports")]
+    """Return the pods' TCP ports to which a Service routes."""
+    ports = filter(is_tcp, list_at(service.data, "spec", "ports"))
+    return [text_at(port, "targetPort") or text_at(port, "port") for port in ports]
 
 
-def _served_ports(pod: Tree, services: Sequence[Document]) -> Iterator[str]:
-    """Yield the ports on which a pod is known to listen, beginning with the chart's choice.
+def is_tcp(port: Tree) -> bool:
+    """Return whether a port of a container or of a Service has the protocol TCP."""
+    return text_at(port, "protocol") in ("", "TCP")
 
-    A Service alone proves nothing: the chart needs one even for a pod with only outbound traffic.
-    """
-    containers = list_at(pod, "spec", "containers")
-    declared = [[text_at(port, "containerPort") for port in list_at(each, "ports")] for each in containers]
-    yield from declared[0] if declared else ()
-    probes = (map_at(each, f"{name}Probe") for each in containers for name in ("readiness", "liveness", "startup"))
-    probed = (text_at(probe, kind, "port") for probe in probes for kind in ("httpGet", "tcpSocket", "grpc"))
-    known = {*probed, *(port for ports in declared for port in ports)} - {""}
-    yield from (port for each in services for port in target_ports(each) if port_number(pod, port) in known)
+
+def is_headless(service: Document) -> bool:
+    """Return whether a Service's name resolves to the addresses of its pods."""
+    return text_at(service.data, "spec", "clusterIP") == "None"

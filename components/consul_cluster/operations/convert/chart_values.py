@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from functools import reduce
 from typing import Any
 
-from consul_cluster.addons.helm_values import HELM_VALUES, counterpart
+from consul_cluster.addons.helm_values import CHART_PATHS, CHART_SECTIONS, HELM_VALUES, counterpart
 from consul_cluster.operations.convert.chart_defaults import UNSET, is_default, is_switched_off, is_whole_chart
 from consul_cluster.operations.convert.copied_values import copied, ui_service
 from consul_cluster.operations.convert.documents import Document
@@ -28,7 +28,7 @@ _RENAMED = {
 _NEEDS = {"ui.metrics.enabled": "baseURL", "ui.ingress.enabled": "hosts", "ingress.enabled": "hostname"}
 
 _RANKS = {path: rank for rank, path in enumerate(HELM_VALUES)}
-_GROUPS = {path[: dot.start()] for path in HELM_VALUES for dot in re.finditer(r"\.", path)}
+_GROUPS = {path[: dot.start()] for path in CHART_PATHS for dot in re.finditer(r"\.", path)}
 
 
 def chart_values(documents: Sequence[Document]) -> Tree:
@@ -71,7 +71,12 @@ def _units(values: Tree, parents: Keys) -> Iterator[tuple[Keys, Any]]:
 def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
     file, path, value, group = origin.source, origin.key, at(values, *keys), map_at(values, *keys[:-1])
     setting, advice, needs_action = counterpart(path)
-    if _has_unknown_switch(keys, value):
+    has_servers = flag_at(values, "server", "enabled", default=flag_at(values, "global", "enabled", default=True))
+    if setting == "serverAddresses" and not has_servers:
+        advice = counterpart("externalServers").advice
+    if needs_action and keys[0] in CHART_SECTIONS and path not in CHART_PATHS and path not in _GROUPS:
+        yield Note(file, path, "the chart ignores this key too: check its spelling", needs_action=False)
+    elif _has_unknown_switch(keys, value):
         yield Note(file, path, "a template switches this feature on or off: write true or false, and convert again")
     elif path in ("server", "client") and map_at(value):
         yield Note(file, path, counterpart(f"{path}.enabled").advice, needs_action=path == "server")

@@ -15,9 +15,10 @@ from consul_cluster.basics.identity import AGENT, PROJECT
 from consul_cluster.operations.convert.agent_config import is_agent_file
 from consul_cluster.operations.convert.chart_pods import CHART_GROUP, Mesh
 from consul_cluster.operations.convert.chart_values import chart_values, convert_values
+from consul_cluster.operations.convert.closed_ports import closed_ports
 from consul_cluster.operations.convert.custom_resources import Rule, convert_resource
 from consul_cluster.operations.convert.documents import Document, read_documents
-from consul_cluster.operations.convert.gateway_api import convert_gateways
+from consul_cluster.operations.convert.gateway_api import Gateways
 from consul_cluster.operations.convert.gateway_guards import ServiceGuards
 from consul_cluster.operations.convert.gateway_objects import GATEWAY_GROUP, gateway_name, is_consul_gateway, referred
 from consul_cluster.operations.convert.inventory import Inventory
@@ -31,12 +32,16 @@ from consul_cluster.operations.convert.releases import unwrapped
 from consul_cluster.operations.convert.rule_placement import missing_calls, place_rules
 from consul_cluster.operations.convert.service_calls import misdirected_calls
 from consul_cluster.operations.convert.stack_config import stack_config
-from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import Tree, list_at, map_at, text_at
 from consul_cluster.operations.terminal import OperationError
 
 _UNRESERVED = (
     "the rule's ConfigMap is left out, because serviceLogins cannot reserve its services: write the rule in "
     "configEntries, or divide the services among several stacks"
+)
+_OLD_CHART = (
+    "the chart for this image names a service after its first container, and has no transparent proxy: keep this key "
+    "while you convert the pods"
 )
 
 
@@ -112,14 +117,19 @@ def _convert_objects(everything: Inventory, agent_files: Sequence[Document], val
     gateways = [each for each in inventory.objects if is_consul_gateway(each, inventory)]
     old_settings = [each.settings for each in of_old if isinstance(each, Carried)]
     of_bitnami = {"domain": values.get("domain"), "datacenter": values.get("datacenterName")}
-    old_names = OldNames.of(inventory, mesh, {*old, *gateways}, [*old_settings, map_at(values, "global"), of_bitnami])
+    old_names = OldNames(inventory, mesh, {*old, *gateways}, [*old_settings, map_at(values, "global"), of_bitnami])
     outcomes: list[Outcome] = []
+    printed: list[Document] = []
     for document in (each for each in inventory.objects if not each.group.endswith(CHART_GROUP)):
         if _serves_chart(document, inventory):
             outcomes += _gateway_api_notes(document, inventory)
         else:
+            printed.append(document)
             outcomes += convert_object(document, inventory, mesh, old_names, values)
     yield from outcomes
+    yield from closed_ports(printed, inventory, mesh, old_names.transparent)
+    if mesh.old_image and mesh.joining:
+        yield Note("the values", mesh.old_image, _OLD_CHART, needs_action=False)
     is_taken = _uses_default_namespace(outcomes) or any("namespace" in each for each in old_settings)
     yield from _convert_rules(inventory, gateways, mesh, values, PROJECT if is_taken else AGENT)
 
@@ -134,19 +144,15 @@ def _convert_rules(
     yield from (each for each in found if isinstance(each, Note))
     rules = [each for each in found if isinstance(each, Rule)]
     guards = ServiceGuards(resources, rules)
-    routed = [*convert_gateways(gateways, inventory, mesh, guards, values, namespace=namespace)]
-    settings = [each.settings for each in routed if isinstance(each, Carried)]
-    targets = (text_at(name) for keys, name in leaves(settings, in_lists=True) if keys[-1:] == ("service",))
-    public = {*guards.reached(targets)}
-    yield from place_rules(rules, mesh, public)
+    converter = Gateways(inventory, mesh, guards, namespace)
+    routed = [*converter.convert(gateways, values)]
+    yield from place_rules(rules, mesh, converter.public)
     yield from routed
+    for ingress in (each for each in resources if each.kind == "IngressGateway"):
+        services = (each for own in list_at(ingress.data, "spec", "listeners") for each in list_at(own, "services"))
+        yield from guards.unrouted((text_at(each, "name") for each in services), ingress, ingress.name)
     yield from misdirected_calls(rules, mesh)
-    has_acls = flag_at(values, "global", "acls", "manageSystemACLs")
-    # Without values, rules suggest that ACLs are on.
-    yield from missing_calls(rules, mesh, public, were_open=not has_acls and (bool(values) or not rules))
-    if mesh.pods and not has_acls:
-        text = "without ACLs the chart allows all calls, and the stack denies each that no intention allows"
-        yield Note("", "", text, needs_action=False)
+    yield from missing_calls(rules, mesh, guards, converter.public, values)
 
 
 def _serves_chart(document: Document, inventory: Inventory) -> bool:

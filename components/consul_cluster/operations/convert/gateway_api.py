@@ -2,7 +2,6 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
 from consul_cluster.addons.gateways.names import gateway_service
@@ -14,7 +13,7 @@ from consul_cluster.operations.convert.gateway_guards import (
     network_guards,
     route_guards,
 )
-from consul_cluster.operations.convert.gateway_objects import Attached, attached, class_config, gateway_name
+from consul_cluster.operations.convert.gateway_objects import attached, class_config, gateway_name
 from consul_cluster.operations.convert.inventory import Inventory
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, text_at
@@ -39,43 +38,74 @@ _OF_TOOLS = re.compile(
 _CHART_CLASSES = ("consul", "consul-api-gateway")
 
 
-@dataclass(frozen=True)
-class _Context:
-    """What the listeners of all Gateways depend on."""
+class Gateways:
+    """Converts the Gateways. `namespace` is the stack's, and `public` collects the services behind the listeners."""
 
-    routes: Attached
-    policies: Attached
-    mesh: Mesh
-    guards: ServiceGuards
-    namespace: str
+    def __init__(self, inventory: Inventory, mesh: Mesh, guards: ServiceGuards, namespace: str) -> None:
+        self._inventory, self._mesh, self._guards, self._namespace = inventory, mesh, guards, namespace
+        self._routes, self._policies = attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs")
+        self.public: set[str] = set()
 
+    def convert(self, gateways: Sequence[Document], values: Tree) -> Iterator[Outcome]:
+        """Yield a part of the setting for each listener that has routes and loses no guard."""
+        first = {gateway_name(each): each for each in reversed(gateways)}
+        for gateway in gateways:
+            source, name, routes = gateway.source, gateway_name(gateway), self._routes.get(gateway, {})
+            if first[name] is not gateway:
+                yield Note(source, "", f"left out with its routes, because another Gateway becomes {name}: rename one")
+                continue
+            yield from _gateway_notes(gateway)
+            for route, references in routes.items():
+                yield from _route_notes(route, references, gateway)
+            service_type, reason = _service_type(gateway, self._inventory, values)
+            if reason:
+                yield Note(source, "", f"the gateway's Service gets the type ClusterIP, because {reason}")
+            for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
+                yield from self._listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type)
+            rules = ((route, rule) for route in routes for rule in list_at(route.data, "spec", "rules"))
+            wanted = {
+                _service(route, each, self._mesh) for route, rule in rules for each in list_at(rule, "backendRefs")
+            }
+            yield from self._guards.unrouted(sorted(wanted - self.public), gateway, gateway_service(name))
 
-def convert_gateways(
-    gateways: Sequence[Document],
-    inventory: Inventory,
-    mesh: Mesh,
-    guards: ServiceGuards,
-    values: Tree,
-    *,
-    namespace: str,
-) -> Iterator[Outcome]:
-    """Yield a part of the setting for each listener that has routes and loses no guard. `namespace` is the stack's."""
-    routes, policies = attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs")
-    context = _Context(routes, policies, mesh, guards, namespace)
-    first = {gateway_name(each): each for each in reversed(gateways)}
-    for gateway in gateways:
-        source, name = gateway.source, gateway_name(gateway)
-        if first[name] is not gateway:
-            yield Note(source, "", f"left out with its routes, because another Gateway also becomes {name}: rename one")
-            continue
-        yield from _gateway_notes(gateway)
-        for route, references in context.routes.get(gateway, {}).items():
-            yield from _route_notes(route, references, gateway)
-        service_type, reason = _service_type(gateway, inventory, values)
-        if reason:
-            yield Note(source, "", f"the gateway's Service gets the type ClusterIP, because {reason}")
-        for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
-            yield from _listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type, context)
+    def _listener(self, gateway: Document, key: str, listener: Tree, service_type: str) -> Iterator[Outcome]:
+        source, name, guards = gateway.source, gateway_name(gateway), self._guards
+        candidates = self._routes.get(gateway, {}).items()
+        routes = [each for each, references in candidates if _attaches(each, references, gateway, listener)]
+        # A listener may admit more routes by a selector of namespaces, which is not evaluated.
+        guarding = [each for each, references in candidates if _chooses(each, references, listener)]
+        targets = [target for route in routes for target in _targets(route, listener, self._mesh)]
+        services, caller = guards.reached(each["service"] for each in targets), gateway_service(name)
+        lost = [*listener_guards(listener, self._policies.get(gateway, {}))]
+        lost += [guard for route in guarding for guard in route_guards(route, self._policies.get(route, ()))]
+        lost += [guard for service in services for guard in guards.lost(service, caller)]
+        if lost:
+            text = "left out, because anybody could use its routes without this guard (docs/how-to/convert.md#gateways)"
+            yield from (Note(source, key, f"{text}: {guard}") for guard in lost)
+            return
+        if not self._mesh.pods:
+            yield Note(source, key, "left out, because no pod in the files is in the mesh: pass its services too")
+            return
+        tcp = text_at(listener, "protocol") == "TCP"
+        if not targets or (tcp and targets[1:]):
+            advice = "simplify its routes, or write it in apiGateways" if routes else "pass its routes too"
+            yield Note(source, key, f"left out, because a listener needs HTTP routes or one TCP route: {advice}")
+            return
+        new: Tree = {"port": at(listener, "port")} | ({"service": services[0]} if tcp else {"routes": targets})
+        for certificate in list_at(listener, "tls", "certificateRefs")[:1]:
+            new["tlsSecret"] = text_at(certificate, "name")
+            is_elsewhere = (text_at(certificate, "namespace") or gateway.namespace) != self._namespace
+            text = f"the gateway reads its Secret in the cluster's namespace, {self._namespace}"
+            advice = ": copy it there, and then write that namespace in certificateRefs" if is_elsewhere else ""
+            yield Note(source, f"{key}.tls", text + advice, is_elsewhere)
+        text = f"the Service is consul-{name}-gateway in the cluster's namespace, and may reach its routes' services"
+        yield Note(source, "", text, needs_action=False)
+        self.public.update(services)
+        settings: Tree = {"apiGateways": {name: {"serviceType": service_type, "listeners": [new]}}}
+        # If the settings refuse one of these entries, they refuse the listener with it.
+        entries = {(each["Kind"], each["Name"]): each for own in services for each in guards.entries(own, caller)}
+        settings |= {"configEntries": [*entries.values()]} if entries else {}
+        yield Carried(source, key, settings, [text for each in (gateway, *routes) for text in each.comments])
 
 
 def _gateway_notes(gateway: Document) -> Iterator[Note]:
@@ -123,50 +153,6 @@ def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tupl
     return wanted, ""
 
 
-def _listener(gateway: Document, key: str, listener: Tree, service_type: str, context: _Context) -> Iterator[Outcome]:
-    source, name = gateway.source, gateway_name(gateway)
-    candidates = context.routes.get(gateway, {}).items()
-    routes = [each for each, references in candidates if _attaches(each, references, gateway, listener)]
-    # A listener may admit more routes by a selector of namespaces, which is not evaluated.
-    guarding = [each for each, references in candidates if _chooses(each, references, listener)]
-    targets = [target for route in routes for target in _targets(route, listener, context.mesh)]
-    services, caller = context.guards.reached(each["service"] for each in targets), gateway_service(name)
-    lost = [
-        *listener_guards(listener, context.policies.get(gateway, {})),
-        *(guard for route in guarding for guard in route_guards(route, context.policies.get(route, ()))),
-        *(guard for service in services for guard in context.guards.lost(service, caller)),
-    ]
-    if lost:
-        text = "left out, because anybody could call its routes without this guard (docs/how-to/convert.md#gateways)"
-        yield from (Note(source, key, f"{text}: {guard}") for guard in lost)
-        return
-    if not context.mesh.pods:
-        yield Note(source, key, "left out, because no pod in the files is in the mesh: pass the gateway's services too")
-        return
-    tcp = text_at(listener, "protocol") == "TCP"
-    if not targets or (tcp and targets[1:]):
-        advice = "simplify its routes, or write it in apiGateways" if routes else "pass its routes too"
-        yield Note(source, key, f"left out, because a listener needs HTTP routes or one TCP route: {advice}")
-        return
-    new: Tree = {"port": at(listener, "port"), **({"service": targets[0]["service"]} if tcp else {"routes": targets})}
-    for certificate in list_at(listener, "tls", "certificateRefs")[:1]:
-        new["tlsSecret"] = text_at(certificate, "name")
-        text = f"the gateway reads its Secret in the cluster's namespace, {context.namespace}"
-        if (text_at(certificate, "namespace") or gateway.namespace) == context.namespace:
-            yield Note(source, f"{key}.tls", text, needs_action=False)
-        else:
-            yield Note(source, f"{key}.tls", f"{text}: copy it there, and then write that namespace in certificateRefs")
-    text = f"the Service is consul-{name}-gateway in the cluster's namespace, and may call the services of its routes"
-    yield Note(source, "", text, needs_action=False)
-    settings: Tree = {"apiGateways": {name: {"serviceType": service_type, "listeners": [new]}}}
-    # If the settings refuse one of these entries, they refuse the listener with it.
-    entries = {
-        (each["Kind"], each["Name"]): each for service in services for each in context.guards.entries(service, caller)
-    }
-    settings |= {"configEntries": [*entries.values()]} if entries else {}
-    yield Carried(source, key, settings, [text for each in (gateway, *routes) for text in each.comments])
-
-
 def _others(value: object, known: re.Pattern[str]) -> list[str]:
     found = ((".".join(keys), text_at(leaf)) for keys, leaf in leaves(value, in_lists=True))
     return [path for path, text in found if text and not known.match(f"{path}={text}")]
@@ -195,8 +181,11 @@ def _targets(route: Document, listener: Tree, mesh: Mesh) -> Iterator[Tree]:
     for rule in list_at(route.data, "spec", "rules"):
         paths = [text_at(match, "path", "value") or "/" for match in list_at(rule, "matches")] or ["/"]
         for backend in () if _others(rule, _OF_RULE) else list_at(rule, "backendRefs"):
-            name = text_at(backend, "name")
-            pod = mesh.by_service.get((text_at(backend, "namespace") or route.namespace, name))
-            service = pod.names[0] if pod else name
+            service = _service(route, backend, mesh)
             for host in (each for each in hosts if _covers(listener, each)):
                 yield from ({**({"host": host} if host else {}), "path": path, "service": service} for path in paths)
+
+
+def _service(route: Document, backend: Tree, mesh: Mesh) -> str:
+    pod = mesh.by_service.get((text_at(backend, "namespace") or route.namespace, text_at(backend, "name")))
+    return pod.names[0] if pod else text_at(backend, "name")

@@ -7,9 +7,12 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS
+from consul_cluster.addons.gateways.names import gateway_service
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.gateway_objects import gateway_name
 from consul_cluster.operations.convert.inventory import Inventory
+from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, text_at
 
 _HARMLESS_FILTERS = ("RouteRetryFilter", "RouteTimeoutFilter")
@@ -107,6 +110,20 @@ class ServiceGuards:
                 if _restricts(source) and not (own and source["Name"] == caller):
                     yield f"the wildcard of {name}, unless the intentions of {service} name the gateway"
                 decided = decided or bool(source)
+
+    def unrouted(self, services: Iterable[str], gateway: Document, caller: str) -> Iterator[Note]:
+        """Yield the rules that a gateway would bypass if the user wrote its routes to these services by hand."""
+        text = (
+            f"a route of {gateway.kind}/{gateway.name} in apiGateways gets an intention that allows every request and "
+            "overrides this rule: with that route, write the rule in configEntries, and name the gateway "
+            f"{gateway_service(gateway_name(gateway))} in its Sources (docs/how-to/convert.md#gateways)"
+        )
+        names = self.reached(services)
+        for service in self._resources if ANY_SERVICE in names else names:
+            for resource in (each for each in self._of(service) if each.kind == "ServiceIntentions"):
+                entry = self._entries.get(resource, {})
+                if entry.get("Name") != ANY_SERVICE or _restricts(_source(entry, caller)):
+                    yield Note(resource.source, "", text)
 
     def _of(self, service: str) -> list[Document]:
         return [*self._resources.get(service, ()), *self._resources.get(ANY_SERVICE, ())]

@@ -1,10 +1,10 @@
 """The Gateways of the chart, and the objects that are attached to them."""
 
-from collections.abc import Iterator
+from itertools import product
 
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory
-from consul_cluster.operations.convert.trees import Tree, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import Tree, at, list_at, map_at, text_at
 
 GATEWAY_GROUP = "gateway.networking.k8s.io"
 
@@ -35,20 +35,11 @@ def referred(document: Document, reference: Tree, inventory: Inventory) -> Docum
     return found or (inventory.find(kind, name) if document.kind == "GatewayPolicy" else None)
 
 
-Attached = dict[Document, dict[Document, list[Tree]]]
-"""For each object, the objects that refer to it, with their references."""
-
-
-def attached(inventory: Inventory, *keys: str) -> Attached:
-    """Return what refers to each object by these keys of its spec, such as `parentRefs`."""
-    found: Attached = {}
-    for document in inventory.objects:
-        for reference in _references(map_at(document.data, "spec"), keys):
-            if target := referred(document, reference, inventory):
+def attached(inventory: Inventory, *keys: str) -> dict[Document, dict[Document, list[Tree]]]:
+    """Return the objects that refer to each object by these keys of their spec, each with its references."""
+    found: dict[Document, dict[Document, list[Tree]]] = {}
+    for document, key in product(inventory.objects, keys):
+        for reference in map(map_at, list_at(document.data, "spec", key) or [at(document.data, "spec", key)]):
+            if reference and (target := referred(document, reference, inventory)):
                 found.setdefault(target, {}).setdefault(document, []).append(reference)
     return found
-
-
-def _references(spec: Tree, keys: tuple[str, ...]) -> Iterator[Tree]:
-    for key in keys:
-        yield from filter(None, map(map_at, list_at(spec, key) or [spec.get(key)]))

@@ -7,11 +7,10 @@ import re
 from base64 import b64decode
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
-from dataclasses import dataclass
-from typing import Self
 
 from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, TRANSPARENT
-from consul_cluster.operations.convert.chart_pods import CHART, Mesh, target_ports
+from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, known_ports, target_ports
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
 from consul_cluster.operations.convert.outcomes import Carried, Note
@@ -60,46 +59,32 @@ _CHART_VARIABLES = "the stack does not set the chart's variables for upstreams: 
 _GATEWAY = "the chart's gateway is replaced: use the Service consul-NAME-gateway in the cluster's namespace"
 
 
-@dataclass(frozen=True)
 class OldNames:
-    """The names by which callers reach the old cluster."""
+    """The names by which callers reach the old cluster.
 
-    domains: Collection[str]
-    zones: Collection[str]
-    """The endings of the names that the new cluster resolves too."""
-    transparent: Collection[Document]
-    """The workloads with a transparent proxy, and the other objects of namespaces whose pods all have one."""
-    services: Collection[tuple[str, str]]
-    gateways: Collection[tuple[str, str]]
-    in_mesh: Collection[str]
-    port_is_consuls: bool
-    """Whether no application in the files listens on port 8500."""
+    `old` has the old cluster's objects and Gateways, and `inventory` has the others. `configs` may have the keys
+    `domain` and `datacenter`.
+    """
 
-    @classmethod
-    def of(cls, inventory: Inventory, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> Self:
-        """Return the names. `old` has the old cluster's objects and Gateways, and `inventory` has the others.
-
-        `configs` may have the keys `domain` and `datacenter`.
-        """
-        domains, datacenters = (
-            [*filter(None, (text_at(each, key) for each in configs))] for key in ("domain", "datacenter")
-        )
+    def __init__(self, inventory: Inventory, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> None:
+        domains = [*filter(None, (text_at(each, "domain") for each in configs))]
         domain = next((each for each in domains if each != "cluster.local"), "consul")
+        datacenter = next(filter(None, (text_at(each, "datacenter") for each in configs)), "dc1")
+        self.domains = {"consul", "cluster.local", *domains}
+        # The endings of the names that the new cluster resolves too.
+        self.zones = {domain, f"{datacenter}.{domain}"}
         pods = {pod.document for pod in mesh.pods if pod.transparent or TRANSPARENT in text_at(pod.annotations, MESH)}
         others = {each.namespace for each in inventory.objects if pod_of(each.data) and each not in pods}
         namespaces = {each.namespace for each in pods} - others
-        ports = {port for each in inventory.objects if each.is_service for port in target_ports(each)}
-        for container in (found for each in inventory.objects for found in containers_of(pod_of(each.data))):
-            ports |= {text_at(port, "containerPort") for port in list_at(container, "ports")}
-        return cls(
-            {"consul", "cluster.local", *domains},
-            {domain, f"{[*datacenters, 'dc1'][0]}.{domain}"},
-            pods | {each for each in inventory.objects if each.namespace in namespaces},
-            {(each.namespace, each.name) for each in old if each.is_service},
-            {(each.namespace, each.name) for each in old if each.kind == "Gateway"},
-            mesh.by_name,
-            "8500" not in ports,
+        # The workloads with a transparent proxy, and the other objects of namespaces whose pods all have one.
+        self.transparent = pods | {each for each in inventory.objects if each.namespace in namespaces}
+        self.services = {(each.namespace, each.name) for each in old if each.is_service}
+        self.gateways = {(each.namespace, each.name) for each in old if each.kind == "Gateway"}
+        self.in_mesh = mesh.by_name
+        ports = (
+            target_ports(each) if each.is_service else known_ports(pod_of(each.data)) for each in inventory.objects
         )
+        self.port_is_consuls = not any("8500" in each for each in ports)
 
 
 def chart_keys(document: Document, data: Tree) -> Iterator[Note]:
@@ -154,6 +139,14 @@ def old_addresses(document: Document, old: OldNames) -> Iterator[Note | Carried]
         # The node's address is wrong for sure. A value from another object may be right.
         if origin and re.search("CONSUL.*(ADDR|HOST|URL)", name):
             yield Note(document.source, name, _API, needs_action="fieldRef" in origin)
+
+
+def hosts_in(document: Document) -> Iterator[tuple[str, tuple[str, str]]]:
+    """Yield the place of each host that may be a Service, with that Service's namespace and name."""
+    for place, line in _lines(document):
+        # The annotations of both meshes list services, and not hosts.
+        for name, namespace in () if CHART in place or PREFIX in place else _HOST.findall(line):
+            yield place, (namespace or document.namespace, name)
 
 
 def _name_advice(caller: Document, name: str, kind: str, zone: str, old: OldNames) -> str:

@@ -9,11 +9,10 @@ from copy import deepcopy
 
 from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
 from consul_cluster.addons.catalog.cel import PREFIX
-from consul_cluster.basics.identity import AGENT
-from consul_cluster.basics.naming import Naming
 from consul_cluster.operations.convert.chart_annotations import (
     OF_PODS,
     OF_SERVICES,
+    SERVICE_NAME,
     Annotation,
     pod_annotations,
     removal_note,
@@ -28,9 +27,6 @@ from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, 
 from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
 from consul_cluster.operations.convert.yaml_text import dump, rewritten
-from consul_cluster.settings.kubernetes_syntax import LABEL
-
-_SERVICE_NAME = re.compile(f"(?!(default|{Naming(AGENT, AGENT).reserved_services})$){LABEL}")
 
 
 def convert_object(
@@ -55,7 +51,9 @@ def convert_object(
             yield Note(source, "", f"left out, because {obstacle}, and convert again")
             return
         if MESH not in old:
-            yield from _annotate(document, template, pod_annotations(pod, mesh, values), OF_PODS)
+            # Without a transparent proxy, the chart ignores the exclusions too.
+            read = OF_PODS if pod.transparent else f"{OF_PODS}|transparent-proxy-.*"
+            yield from _annotate(document, template, pod_annotations(pod, mesh, values), read)
             yield from _set_account(pod, template, inventory)
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
@@ -86,7 +84,7 @@ def _obstacle(pod: MeshPod, inventory: Inventory) -> str:
     """Return why Kubernetes would refuse the pods, and what to do; or an empty string."""
     template = pod_of(pod.document.data)
     level = text_at(inventory.namespace_labels(pod.document.namespace), "pod-security.kubernetes.io/enforce")
-    if not _SERVICE_NAME.fullmatch(pod.names[0]):
+    if not SERVICE_NAME.fullmatch(pod.names[0]):
         return f"no service can have its name: write another in {CHART}connect-service"
     if flag_at(template, "spec", "hostNetwork"):
         return "a pod in the mesh cannot have hostNetwork: remove that"
@@ -110,7 +108,7 @@ def _annotate(document: Document, data: Tree, new: Iterable[Annotation | Note] =
     old = map_at(data, "metadata", "annotations")
     result = {key: value for key, value in old.items() if not key.startswith(CHART)}
     for key in (key for key in old if key not in result and not re.fullmatch(read, key[len(CHART) :])):
-        yield removal_note(document, key, text_at(old, key), is_read=read in (OF_PODS, OF_SERVICES))
+        yield removal_note(document, key, text_at(old, key), is_read=read.startswith((OF_PODS, OF_SERVICES)))
     for each in new:
         if isinstance(each, Note):
             yield each
@@ -129,7 +127,7 @@ def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Out
         return
     data["spec"].pop("serviceAccount", None)
     data["spec"]["serviceAccountName"] = name
-    text = f"the pods get the ServiceAccount with their service's name: give it any roles and pull secrets of {old}"
+    text = f"the pods get the ServiceAccount {name}, their service's name: give it any roles and pull secrets of {old}"
     to_do = "" if old == "default" else f". Then copy it into the input, and write serviceAccountName: {name} there"
     yield Note(document.source, "serviceAccountName", text + to_do, needs_action=bool(to_do))
     if not inventory.find("ServiceAccount", name, document.namespace):
@@ -141,12 +139,15 @@ def _sync(service: Document, data: Tree, sync: Tree, mesh: Mesh) -> Iterator[Out
     by_default = flag_at(sync, "enabled") and all(flag_at(sync, each, default=True) for each in ("default", "toConsul"))
     if f"{PREFIX}service" in old or not covers(sync, service.namespace):
         return
+    is_cluster_ip = text_at(data, "spec", "type") in ("", "ClusterIP")
+    if is_cluster_ip and not flag_at(sync, "syncClusterIPServices", default=True):
+        return
     if not flag_at(old, key, default=by_default):
         yield from _annotate(service, data, [("service", "false")] if key in old else [], "service-sync")
     elif (service.namespace, service.name) in mesh.by_service:
         yield Note(service.source, "", "not synced, because the Service's pods are in the mesh", needs_action=False)
     else:
-        yield from _annotate(service, data, service_annotations(service), OF_SERVICES)
+        yield from _annotate(service, data, service_annotations(service, sync), OF_SERVICES)
         settings = {"clientNamespaces": [service.namespace], "registerServices": True}
         suffix = flag_at(sync, "addK8SNamespaceSuffix", default=True)
         yield Carried(service.source, key, settings | {"serviceNamespaceSuffix": suffix})

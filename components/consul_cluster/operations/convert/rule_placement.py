@@ -2,20 +2,25 @@
 
 import json
 from collections.abc import Iterator, Mapping, Sequence
+from itertools import product
 
-from consul_cluster.addons.catalog.annotation_rules import MESH
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 from consul_cluster.addons.syncs.program.teams.checks import Team, belongs_to, value_problems
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
-from consul_cluster.operations.convert.chart_pods import Mesh, MeshPod, target_ports
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, target_ports
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
+from consul_cluster.operations.convert.gateway_guards import ServiceGuards
+from consul_cluster.operations.convert.leftovers import hosts_in
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
-from consul_cluster.operations.convert.trees import Tree, list_at, merged, text_at
+from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, merged, text_at
 from consul_cluster.operations.convert.yaml_text import dump
 
 ROUTING = SERVICE_KINDS[1:]
 """Resolvers, splitters and routers can define a service that has no pods."""
+
+_PROTOCOL = f"{CHART}connect-service-protocol"
+_ALLOW = "the chart without ACLs allows them, so write an intention that allows or denies them"
 
 
 def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterator[Outcome]:
@@ -25,6 +30,10 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
     for rule in written:
         if last[rule.entry["Kind"], text_at(rule.entry, "Name")].entry != rule.entry:
             yield Note(rule.document.source, "", "a later rule has the same kind and service, and wins: merge the two")
+    for pod in mesh.joining:
+        name, protocol = pod.names[0], text_at(pod.annotations, _PROTOCOL).lower()
+        if protocol not in ("", _protocol(name, last)):
+            yield Note(pod.document.source, _PROTOCOL, f"write a ServiceDefaults for {name} with protocol: {protocol}")
     owners = _owners(rules, mesh.pods)
     of_stack = _with_dependencies([rule for rule in rules if not _fits_team(rule, owners)], rules, public)
     for document, entry in rules:
@@ -52,37 +61,67 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         yield Manifest(dump(labelled | {"data": data}, document.comments), needs=reservation)
 
 
-def missing_calls(rules: Sequence[Rule], mesh: Mesh, public: set[str], *, were_open: bool) -> Iterator[Note]:
-    """Yield a note for each pod that lacks a port or an intention. If `were_open`, the chart allowed all calls."""
+def missing_calls(
+    rules: Sequence[Rule], mesh: Mesh, guards: ServiceGuards, public: set[str], values: Tree
+) -> Iterator[Note]:
+    """Yield a note for each pod that lacks a port or an intention."""
     sources = [(entry, each) for _, entry in rules if entry["Kind"] == INTENTIONS for each in list_at(entry, "Sources")]
     allowed = [(entry["Name"], text_at(each, "Name")) for entry, each in sources if text_at(each, "Action") != "deny"]
     called, calling = public | {name for name, _ in allowed}, {name for _, name in allowed}
-    advice = ": write an intention for each call" if were_open else ""
-    for pod in (each for each in mesh.pods if MESH not in each.annotations):
+    decided = {(entry["Name"], text_at(each, "Name")) for entry, each in sources if not text_at(each, "Peer")}
+    has_acls = flag_at(values, "global", "acls", "manageSystemACLs")
+
+    def was_open(service: str, caller: str) -> bool:
+        """Return whether the chart allowed a connection by default. Without values, rules suggest that ACLs are on."""
+        is_decided = decided.intersection(product((service, ANY_SERVICE), (caller, ANY_SERVICE)))
+        return not (has_acls or is_decided) and bool(values or not rules)
+
+    if mesh.pods and not has_acls and (ANY_SERVICE, ANY_SERVICE) not in decided:
+        yield Note("", "", "without ACLs the chart allows all connections by default, and the stack denies them", False)
+    for pod in mesh.joining:
         source, name = pod.document.source, pod.names[0]
         if not pod.ports:
             text = (
-                "the pod declares no port, so it accepts no calls: declare its containerPort. A pod with only "
+                "the pod declares no port, so it accepts no connections: declare its containerPort. A pod with only "
                 "outbound traffic needs no Service, and no intention with the pod as its destination"
             )
-            may_serve = name in called or name in mesh.upstreams or any(map(target_ports, pod.services))
+            behind = (mesh.by_service[each.namespace, each.name] for each in pod.services if target_ports(each))
+            may_serve = name in called or name in mesh.upstreams or any(name in each.names for each in behind)
             yield Note(source, "", text, needs_action=may_serve)
         elif called.isdisjoint((name, ANY_SERVICE)):
-            yield Note(source, "", f"no intention in the files allows calls to it{advice}", were_open)
-        calls = not pod.ports or pod.upstreams
-        if were_open and calls and calling.isdisjoint((name, ANY_SERVICE)):
-            yield Note(source, "", f"no intention in the files allows calls from these pods{advice}")
+            advice = f": {_ALLOW}" if was_open(name, ANY_SERVICE) else ""
+            yield Note(source, "", f"no intention in the files allows connections to it{advice}", bool(advice))
+        targets = _destinations(pod, mesh, guards) if was_open(ANY_SERVICE, name) else []
+        text = f"no intention in the files allows connections from these pods to the named services: {_ALLOW}"
+        yield from (Note(source, target, text) for target in targets if was_open(target, name))
+        if was_open(ANY_SERVICE, name) and not (pod.ports or targets) and calling.isdisjoint((name, ANY_SERVICE)):
+            yield Note(source, "", f"no intention in the files allows connections from these pods: {_ALLOW}")
 
 
-def _without_http(entry: Tree, rules: Mapping[tuple[str, str], Rule]) -> Iterator[str]:
-    """Yield the services whose HTTP requests an entry reads, although the rules give them no such protocol."""
-    reads_http = any(list_at(each, "Permissions") for each in list_at(entry, "Sources"))
-    if reads_http or entry["Kind"] in ("service-router", "service-splitter"):
-        for name in sorted(services_of(entry)):
-            own, shared = rules.get(("service-defaults", name)), rules.get((PROXY_DEFAULTS, "global"))
-            protocol = text_at(own and own.entry, "Protocol") or text_at(shared and shared.entry, "Config", "protocol")
-            if protocol.lower() not in ("http", "http2", "grpc"):
-                yield name
+def _destinations(pod: MeshPod, mesh: Mesh, guards: ServiceGuards) -> list[str]:
+    """Return the services whose intentions decide on a pod's upstreams, and on the Services that its manifest names."""
+    named = (mesh.by_service.get(service) for _, service in (hosts_in(pod.document) if pod.transparent else ()))
+    reached = guards.reached([*pod.upstreams, *(each.names[0] for each in named if each and each.names != pod.names)])
+    # A name without pods that only routes to other services needs no intention.
+    ends = (name for name in reached if name in mesh.by_name or not guards.reached([name])[1:])
+    return [mesh.by_name[name][0].names[0] if name in mesh.by_name else name for name in ends]
+
+
+def _protocol(service: str, rules: Mapping[tuple[str, str], Rule]) -> str:
+    own, shared = rules.get(("service-defaults", service)), rules.get((PROXY_DEFAULTS, "global"))
+    protocol = text_at(own and own.entry, "Protocol") or text_at(shared and shared.entry, "Config", "protocol")
+    return protocol.lower() or "tcp"
+
+
+def _without_http(entry: Tree, rules: Mapping[tuple[str, str], Rule]) -> list[str]:
+    """Return the services whose HTTP requests an entry reads, although the rules give them no such protocol."""
+    if not (_has_permissions(entry) or entry["Kind"] in ("service-router", "service-splitter")):
+        return []
+    return [name for name in sorted(services_of(entry)) if _protocol(name, rules) not in ("http", "http2", "grpc")]
+
+
+def _has_permissions(entry: Tree) -> bool:
+    return any(list_at(each, "Permissions") for each in list_at(entry, "Sources"))
 
 
 def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
@@ -90,8 +129,7 @@ def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
     name, callers = pod.names[0], list_at(entry, "Sources")
     if {*pod.names[1:]} & {*services_of(entry), *(text_at(each, "Name") for each in callers)}:
         yield f"the rule names a port of {name} as a service: use {name}"
-    reads_http = "JWT" in entry or any(list_at(each, "Permissions") for each in callers)
-    if reads_http and pod.ports[1:] and entry["Name"] == name:
+    if ("JWT" in entry or _has_permissions(entry)) and pod.ports[1:] and entry["Name"] == name:
         yield "with several ports, JWT is not checked and Permissions deny all calls: run a Deployment for each port"
 
 
@@ -121,6 +159,6 @@ def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[
         unvisited.setdefault(text_at(rule.entry, "Name"), []).append(rule)
     # The loop also visits the rules that it appends.
     for _, entry in found:
-        if entry["Kind"] in ROUTING or any(list_at(each, "Permissions") for each in list_at(entry, "Sources")):
+        if entry["Kind"] in ROUTING or _has_permissions(entry):
             found += [rule for name in services_of(entry) for rule in unvisited.pop(name, ())]
     return {rule.document for rule in found}

@@ -6,22 +6,14 @@ docs/how-to/addons/transparent-proxy.md lists where a call differs from its Serv
 from collections.abc import Iterator, Mapping, Sequence
 
 from consul_cluster.addons.syncs.program.mesh.differences import MANUAL
-from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod
+from consul_cluster.addons.syncs.program.mesh.mesh_state import read_service
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, is_headless
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import pod_of
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.rule_placement import ROUTING
 from consul_cluster.operations.convert.trees import Tree, at, list_at, map_at, text_at
-
-# The keys with which a Service chooses among its pods, and the value that Envoy's choice matches.
-_POLICIES = {
-    "sessionAffinity": "None",
-    "internalTrafficPolicy": "Cluster",
-    "trafficDistribution": "",
-    "publishNotReadyAddresses": "false",
-}
-_TOPOLOGY = "service.kubernetes.io/topology-mode"
 
 
 def misdirected_calls(rules: Sequence[Rule], mesh: Mesh) -> Iterator[Note]:
@@ -31,10 +23,11 @@ def misdirected_calls(rules: Sequence[Rule], mesh: Mesh) -> Iterator[Note]:
         targets.setdefault(text_at(entry, "Name"), []).extend(_default_targets(entry))
     selected: dict[Document, list[MeshPod]] = {}
     for pod in (each for each in mesh.pods if each.ports):
-        for service in (each for each in pod.services if text_at(each.data, "spec", "clusterIP") != "None"):
+        for service in (each for each in pod.services if not is_headless(each)):
             selected.setdefault(service, []).append(pod)
     for service, pods in selected.items():
-        yield from _selector_notes(service, pods, mesh, targets.get(service.name, ()))
+        if mesh.has_transparent or not mesh.old_image:
+            yield from _selector_notes(service, pods, mesh, targets.get(service.name, ()))
         yield from _policy_notes(service) if mesh.has_transparent else ()
     yield from _name_notes(rules, mesh, targets)
 
@@ -79,10 +72,12 @@ def _selector_notes(service: Document, pods: Sequence[MeshPod], mesh: Mesh, targ
 
 def _policy_notes(service: Document) -> Iterator[Note]:
     """Yield the keys that Envoy ignores. The chart's Envoy ignores them too, so they need no action."""
-    keys = [f"spec.{key}" for key, usual in _POLICIES.items() if text_at(service.data, "spec", key) not in ("", usual)]
-    keys += map_at(service.data, "metadata", "annotations").keys() & {_TOPOLOGY}
-    text = f"a transparent proxy ignores this key, and chooses among all healthy pods ({MANUAL})"
-    yield from (Note(service.source, key, text, needs_action=False) for key in keys)
+    # The mesh sync reads what the API server has validated, and a file may have any types.
+    spec = {key: text_at(value) for key, value in map_at(service.data, "spec").items() if value and text_at(value)}
+    metadata = {"uid": "", "annotations": map_at(service.data, "metadata", "annotations")}
+    for key, value in read_service({"metadata": metadata, "spec": spec}).options.items():
+        text = f"a transparent proxy ignores the value {value} of this key ({MANUAL})"
+        yield Note(service.source, f"spec.{key}" if key in spec else key, text, needs_action=False)
 
 
 def _name_notes(rules: Sequence[Rule], mesh: Mesh, targets: Mapping[str, Sequence[Tree]]) -> Iterator[Note]:

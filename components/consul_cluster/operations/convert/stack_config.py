@@ -11,6 +11,8 @@ from itertools import chain, groupby
 from textwrap import indent
 from typing import Any
 
+from pydantic.alias_generators import to_snake
+
 from consul_cluster.addons.config_entries.stack_entries import unusable_entries
 from consul_cluster.addons.gateways.gateway_entries import CERTIFICATE_FILES, unusable_gateways
 from consul_cluster.addons.helm_values import counterpart
@@ -27,8 +29,9 @@ from consul_cluster.operations.convert.trees import Tree, leaves, list_at, map_a
 from consul_cluster.operations.convert.yaml_text import dump
 from consul_cluster.settings import Problem, SettingsError
 from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.settings.quantities import quantity
 
-# What a stack's file has in any case.
+# What the validation assumes. Only production needs a storageClass: development takes the default class, as Helm does.
 _REQUIRED = {"environment": "development", "storageClass": "standard"}
 
 _STORAGE_GUESS = "Check the name with kubectl get storageclass. Leave storageClass out if the stack has storageNodes"
@@ -80,10 +83,21 @@ def stack_config(parts: Sequence[Carried]) -> tuple[str, list[Note]]:
             refused += [(part, reason) for part, reason in verdicts if reason]
         pending = [part for part, _ in refused]
     notes = [_note(part, reason, accepted) for part, reason in (*unfit, *refused) if reason]
-    if not any("storageClass" in part.settings for part in accepted):
+    notes += [note for part in accepted for note in _low_memory(part)]
+    if (config := _with({}, accepted)).get("environment") == "production" and "storageClass" not in config:
         accepted.append(Carried("", "", {"storageClass": _REQUIRED["storageClass"]}, [f"# {_STORAGE_GUESS}"]))
         notes.append(Note("", "", f"the files name no StorageClass. {_STORAGE_GUESS}", needs_action=False))
     return _text(accepted), notes
+
+
+def _low_memory(part: Carried) -> Iterator[Note]:
+    """Yield a note for a memory limit below half of the default. Old charts have 100Mi in their values.yaml."""
+    for key in (key for key in part.settings if text_at(part.settings, key, "limits", "memory")):
+        limit = text_at(part.settings, key, "limits", "memory")
+        default = Settings.model_fields[to_snake(key)].default.limits.memory
+        if 2 * quantity(limit) < quantity(default):
+            text = f"the memory limit {limit} in {key} is far below the default, {default}, so the pods may be killed"
+            yield Note(part.source, part.key, f"{text}: compare it with docs/reference/benchmarks.md", False)
 
 
 def _stage(part: Carried) -> tuple[bool, int]:

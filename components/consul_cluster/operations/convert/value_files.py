@@ -7,7 +7,7 @@ from pathlib import PurePath
 from typing import NamedTuple
 
 from consul_cluster.addons.config_entries.names import KINDS
-from consul_cluster.addons.helm_values import CHART_SECTIONS, HELM_VALUES
+from consul_cluster.addons.helm_values import CHART_PATHS, CHART_SECTIONS
 from consul_cluster.operations.convert.chart_defaults import UNSET, is_whole_chart
 from consul_cluster.operations.convert.documents import CONFIG_ENTRY, Document
 from consul_cluster.operations.convert.outcomes import Note
@@ -16,16 +16,8 @@ from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, m
 
 _HASHICORP_SECTIONS = {*CHART_SECTIONS, "apiGateway", "controller", "enabled", "fullnameOverride", "nameOverride"}
 
-# The charts' keys at the first two levels that have no row in the table.
-_WITHOUT_ROW = """
-    args command containerPorts customLivenessProbe customReadinessProbe customStartupProbe diagnosticMode extraDeploy
-    extraEnvVarsCM extraEnvVarsSecret hostAliases initContainers kubeVersion lifecycleHooks nodeAffinityPreset
-    podAffinityPreset runtimeClassName schedulerName terminationGracePeriodSeconds global.cloud global.dualStack
-    global.experiments global.generateManifests global.trustedCAs server.persistentVolumeClaimRetentionPolicy
-    server.ports client.dataDirectoryHostPath client.dnsPolicy client.hostNetwork
-"""
-_PATHS = (*HELM_VALUES, *CHART_SECTIONS, *_WITHOUT_ROW.split())
-_KNOWN = {".".join(path.split(".")[:size]) for path in _PATHS for size in (1, 2)}
+# The charts' keys at the first two levels.
+_KNOWN = {".".join(path.split(".")[:size]) for path in CHART_PATHS for size in (1, 2)}
 
 # Keys that other charts hardly have.
 _TELLING = """

@@ -57,7 +57,7 @@ def policy(**target: str) -> dict[str, Any]:
 def test_a_listener_that_would_lose_a_guard_is_left_out(objects: list[Any]) -> None:
     result = Converted(*SHOP, *objects)
     assert "apiGateways" not in result.config
-    assert "anybody could call its routes" in result.to_do
+    assert "anybody could use its routes" in result.to_do
 
 
 def test_a_listener_is_refused_with_its_intention() -> None:
@@ -98,3 +98,34 @@ def test_a_gateway_with_labels_and_its_own_class_needs_no_action() -> None:
 def test_another_gateway_keeps_its_routes() -> None:
     result = Converted(gateway("nginx"), route())
     assert (result.objects, result.to_do) == ([gateway("nginx"), route()], "")
+
+
+@pytest.mark.parametrize(
+    ("listed", "others"),
+    [
+        ("web", [intentions("web", {"name": "door", "permissions": ONLY_GET})]),
+        ("*", [intentions("web", {"name": "door", "permissions": ONLY_GET})]),
+        ("web", [intentions("*", {"name": "*", "action": "deny"})]),
+        (
+            "old",
+            [
+                resource("ServiceResolver", "old", redirect={"service": "web"}),
+                intentions("web", {"name": "*", "permissions": ONLY_GET}),
+            ],
+        ),
+    ],
+)
+def test_the_to_do_for_an_ingress_gateway_names_its_guards(listed: str, others: list[Any]) -> None:
+    ingress = resource("IngressGateway", "door", listeners=[{"port": 80, "services": [{"name": listed}]}])
+    (note,) = (note for note in Converted(*SHOP, ingress, *others).notes if "door_gateway" in note.text)
+    assert (note.source.endswith("ServiceIntentions/a"), note.needs_action) == (True, True)
+    assert "write the rule in configEntries" in note.text
+    assert "door_gateway" not in Converted(*SHOP, ingress, intentions("*", {"name": "*", "action": "allow"})).to_do
+
+
+def test_a_route_that_is_left_out_names_its_guards_too() -> None:
+    guard = intentions("web", {"name": "door", "permissions": ONLY_GET})
+    exact = OPEN | {"matches": [{"path": {"type": "Exact", "value": "/a"}}]}
+    left_out = resource("HTTPRoute", "web", parentRefs=[{"name": "door"}], rules=[exact])
+    assert "write the rule in configEntries" in Converted(*SHOP, gateway(), left_out, guard).to_do
+    assert Converted(*SHOP, gateway(), route(), guard).to_do == ""

@@ -158,7 +158,7 @@ def test_what_is_off_or_done_is_no_to_do() -> None:
     )
     assert Converted("server: {replicas: 3}", pod(), allowed).to_do == ""
     assert (
-        "allows calls from these pods"
+        "allows connections from these pods"
         in Converted("server: {replicas: 3}", pod(), pod("b", {"ports": []}), allowed).to_do
     )
 

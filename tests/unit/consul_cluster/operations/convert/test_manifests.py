@@ -54,6 +54,13 @@ PUBLIC = [
         ({"sidecar_proxy_cpu_request": "2"}, {"envoy-resources": "requests.cpu=2, limits.cpu=2"}, ""),
         ({"sidecar_proxy_cpu_request": "much"}, {}, "refused"),
         ({"envoy_extra_args": "-l debug"}, {}, "envoy-extra-args"),
+        ({"no_such_option": "1", "no_such_metrics": "1"}, {}, ""),
+        ({"transparent_proxy_exclude_outbound_ports": "25"}, {}, "no outbound exclusions"),
+        ({"transparent_proxy": "false", "transparent_proxy_exclude_outbound_ports": "25"}, {"mesh": "true"}, ""),
+        ({"connect_service_upstreams": "db:5432:dc1,a.svc.dc1.dc:2000"}, {"mesh": "transparent, db:5432, a:2000"}, ""),
+        ({"connect_service_upstreams": "db-sidecar-proxy:5432"}, {}, "remove this upstream"),
+        ({"connect_service_upstreams": "db:15001"}, {}, "free port"),
+        ({"transparent_proxy": "false", "connect_service_upstreams": "db:15001"}, {"mesh": "db:15001"}, ""),
     ],
 )
 def test_annotations(old: dict[str, str], new: dict[str, str], to_do: str) -> None:
@@ -209,3 +216,44 @@ def test_a_value_that_the_sync_would_refuse_is_a_to_do():
     ):
         made = Converted(service(service_sync="true", **annotations))
         assert (made.annotations("Service"), said in made.to_do) == ({"service": "true"}, True)
+
+
+@pytest.mark.parametrize(
+    ("image", "is_old"),
+    [
+        ({"image": "consul:1.6.2"}, True),
+        ({"image": "hashicorp/consul-enterprise:1.9.4-ent"}, True),
+        ({"imageK8S": "hashicorp/consul-k8s:0.25.0"}, True),
+        ({"image": "hashicorp/consul:1.10.0", "imageK8S": "hashicorp/consul-k8s:0.26.0"}, False),
+        ({"image": "example/our-consul:1.0.0"}, False),
+        ({"image": "consul:latest"}, False),
+    ],
+)
+def test_an_old_chart_names_a_service_after_its_first_container(image: dict[str, str], is_old: bool) -> None:
+    shopper = pod("shopper", {"name": "shopper", "ports": []}, connect_service_upstreams="till:7100")
+    shopper["metadata"]["labels"] = {"app": "web"}
+    result = Converted({"global": image}, pod(container={"name": "till"}), shopper, service("till"))
+    accounts = [made["spec"]["serviceAccountName"] for made in result.named("Pod").values()]
+    assert accounts == ["till", "shopper" if is_old else "till"]
+    assert result.annotations(name="shopper")["mesh"] == ("till:7100" if is_old else "transparent, till:7100")
+    assert ("after its first container" in result.printed, "declares no port" in result.to_do) == (is_old, not is_old)
+    assert "the ServiceAccount till" in result.printed
+
+
+@pytest.mark.parametrize(
+    ("sync", "spec", "annotations", "to_do"),
+    [
+        ({}, {"type": "NodePort"}, {"service": "true"}, "spec.type"),
+        ({}, {"type": "LoadBalancer", "externalIPs": ["192.0.2.1"]}, {"service": "true"}, "spec.externalIPs"),
+        ({}, {"type": "LoadBalancer"}, {"service": "true", "address": "load-balancer"}, ""),
+        ({"syncLoadBalancerEndpoints": True}, {"type": "LoadBalancer"}, {"service": "true"}, ""),
+        ({"syncClusterIPServices": False}, {}, {}, ""),
+    ],
+)
+def test_a_synced_service_keeps_its_addresses_or_says_so(
+    sync: dict[str, bool], spec: dict[str, Any], annotations: dict[str, str], to_do: str
+) -> None:
+    made = service()
+    result = Converted({"syncCatalog": {"enabled": True, **sync}}, made | {"spec": made["spec"] | spec})
+    assert result.annotations("Service") == annotations
+    assert to_do in result.to_do if to_do else not result.to_do

@@ -111,7 +111,7 @@ def test_what_exists_only_for_the_agents_is_left_out() -> None:
     )
     assert [each["metadata"]["name"] for each in result.objects] == ["shared", "photos", "web"]
     assert (result.config["uiServiceType"], result.config["ingressHost"]) == ("NodePort", "ui.test")
-    assert (result.config["storageClass"], "storageNodes" in result.to_do) == ("standard", True)
+    assert ("storageClass" in result.config, "storageNodes" in result.to_do) == (False, True)
 
 
 @pytest.mark.parametrize("restriction", [{"loadBalancerSourceRanges": ["::1/128"]}, {"loadBalancerClass": "internal"}])

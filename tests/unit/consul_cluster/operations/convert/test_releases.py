@@ -50,7 +50,7 @@ def argo(chart: str = "consul", **helm: Any) -> dict[str, Any]:
 )
 def test_a_release_becomes_settings(document: dict[str, Any]) -> None:
     result = Converted(document)
-    assert result.config == {"environment": "development", "storageClass": "standard", "serverReplicas": 5}
+    assert result.config == {"environment": "development", "serverReplicas": 5}
     assert (result.objects, result.to_do) == ([], "")
     assert "because this object installs the chart" in result.printed
 

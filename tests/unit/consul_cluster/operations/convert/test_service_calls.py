@@ -4,12 +4,19 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.addons.catalog import mesh_rules
 from consul_cluster.operations.convert import stack_config
 from consul_cluster.settings import Problem
 from tests.support.conversions import Converted, pod, resource, service
 
 ACLS = "global: {acls: {manageSystemACLs: true}}"
 HTTP = resource("ServiceDefaults", "web", protocol="http")
+NO_ACLS = "connectInject: {enabled: true}"
+
+
+def intention(destination: str, source: str, action: str = "allow") -> dict[str, Any]:
+    sources = [{"name": source, "action": action}]
+    return resource("ServiceIntentions", "a", destination={"name": destination}, sources=sources)
 
 
 def version(color: str, name: str = "web") -> dict[str, Any]:
@@ -143,3 +150,63 @@ def test_a_copied_certificate_is_cleared_in_the_input(namespace: str, is_copied:
 
 def test_the_size_of_the_charts_other_sidecar_needs_no_action() -> None:
     assert Converted(ACLS, pod(consul_sidecar_cpu_limit="1")).to_do == ""
+
+
+@pytest.mark.parametrize(
+    ("annotations", "spec", "named"),
+    [
+        ({"service.kubernetes.io/topology-aware-hints": "auto"}, {}, True),
+        ({"service.kubernetes.io/topology-mode": "Auto"}, {}, True),
+        ({"service.kubernetes.io/topology-mode": "Disabled"}, {}, False),
+        ({}, {"publishNotReadyAddresses": True}, True),
+        ({}, {"publishNotReadyAddresses": False, "sessionAffinity": None, "clusterIPs": True}, False),
+    ],
+)
+def test_the_policies_are_those_of_the_mesh_sync(
+    annotations: dict[str, str], spec: dict[str, Any], named: bool
+) -> None:
+    made = service_with(**spec) | {"metadata": {"name": "web", "annotations": annotations}}
+    assert ("a transparent proxy ignores" in Converted(ACLS, pod(), made).printed) == named
+
+
+@pytest.mark.parametrize("destination", ["*", "web"])
+def test_an_intention_for_all_callers_leaves_nothing_to_do(destination: str) -> None:
+    assert "write an intention" in Converted(NO_ACLS, pod()).to_do
+    result = Converted(NO_ACLS, pod(), intention(destination, "*", "deny"))
+    assert (result.to_do, "allows all connections" in result.printed) == ("", destination != "*")
+
+
+@pytest.mark.parametrize(
+    "caller",
+    [
+        pod("b", {"ports": []}, connect_service="b", connect_service_upstreams="db:2000,web:2001"),
+        pod("b", {"ports": [], "args": ["http://web"]}, connect_service="b", connect_service_upstreams="db:2000"),
+    ],
+)
+def test_each_upstream_needs_its_intention(caller: dict[str, Any]) -> None:
+    files = [pod(), service(), caller, intention("db", "b")]
+    result = Converted(NO_ACLS, *files, intention("web", "other"))
+    assert [(note.source, note.key) for note in result.notes if note.needs_action] == [("3.yaml: Pod/b", "web")]
+    assert Converted(NO_ACLS, *files, intention("web", "b")).to_do == ""
+    assert Converted(ACLS, *files).to_do == ""
+
+
+def test_a_redirected_upstream_needs_the_intention_of_its_target() -> None:
+    caller = pod("b", {"ports": []}, connect_service_upstreams="old:2000")
+    files = [NO_ACLS, pod(), caller, resource("ServiceResolver", "old", redirect={"service": "web"})]
+    assert "Pod/b: web" in Converted(*files, intention("web", "other")).to_do
+    assert Converted(*files, intention("web", "b")).to_do == ""
+
+
+def test_a_pod_gets_no_more_upstreams_than_kubernetes_admits() -> None:
+    most = vars(mesh_rules)["_MOST_UPSTREAMS"]
+    result = Converted(ACLS, pod(connect_service_upstreams=",".join(f"s{n}:{2000 + n}" for n in range(most + 1))))
+    assert (result.annotations()["mesh"].count(":"), f"at most {most} upstreams" in result.to_do) == (most, True)
+
+
+@pytest.mark.parametrize("rule", [HTTP, resource("ProxyDefaults", "global", config={"protocol": "http"})])
+def test_a_protocol_that_a_rule_has_is_no_to_do(rule: dict[str, Any]) -> None:
+    http, grpc = (pod(connect_service_protocol=protocol) for protocol in ("http", "grpc"))
+    assert "ServiceDefaults for web with protocol: http" in Converted(ACLS, http).to_do
+    assert Converted(ACLS, http, rule).to_do == ""
+    assert "protocol: grpc" in Converted(ACLS, grpc, rule).to_do

@@ -22,7 +22,7 @@ def intention(name: str, caller: str = "web") -> Carried:
 
 
 def result(*parts: Carried) -> tuple[dict[str, Any], dict[str, str]]:
-    text, notes = stack_config(parts)
+    text, notes = stack_config([Carried("", "", {"environment": "development"}), *parts])
     config = {key.partition(":")[2]: each for key, each in yaml.safe_load(text)["config"].items()}
     assert problems_with(config) == []
     return config, {note.source: note.text for note in notes if note.needs_action}

@@ -29,7 +29,7 @@ INJECTED = "{consul.hashicorp.com/connect-inject: 'true'}"
 )
 def test_other_files_are_left_out(text: str, to_do: str) -> None:
     result = Converted(text)
-    assert result.config == {"environment": "development", "storageClass": "standard"}
+    assert result.config == {"environment": "development"}
     assert chart_values([Document("values", text, load(text), "")]) == {}
     assert to_do in result.to_do if to_do else not result.to_do
     assert "0.yaml" in result.printed
@@ -38,7 +38,7 @@ def test_other_files_are_left_out(text: str, to_do: str) -> None:
 
 def test_bitnamis_keys_do_not_count_for_hashicorps_chart() -> None:
     result = Converted("server: {storage: 2Gi}\nnodeSelector: {a: b}", "replicaCount: 5\nglobal: {storageClass: web}")
-    assert result.config == {"environment": "development", "storageClass": "standard", "storageSize": "2Gi"}
+    assert result.config == {"environment": "development", "storageSize": "2Gi"}
 
 
 @pytest.mark.parametrize(("name", "counts"), [("a/prod.yaml", True), ("b/consul.yaml", True), ("b/prod.yaml", False)])

@@ -62,7 +62,7 @@ INGRESS = "ui: {ingress: {enabled: true, hosts: [{host: ui.example.com}]}}"
 )
 def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
     result = Converted(values)
-    assert (result.config, result.to_do) == ({"environment": "development", "storageClass": "standard", **settings}, "")
+    assert (result.config, result.to_do) == ({"environment": "development", **settings}, "")
 
 
 @pytest.mark.parametrize(
@@ -76,7 +76,7 @@ def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
         ("global: {federation: {enabled: true}}", "WAN federation is not supported"),
         ("localConfig: {retry_join_wan: [a]}", "WAN federation is not supported"),
         ("server: {annotations: 'a: {{ .Release.Name }}'}", "template"),
-        ("server: {replica: 3}", "server.replica"),
+        ("client: {hostNetwork: true}", "client.hostNetwork"),
         ("server: {replicas: 5}\nserver: {}", "twice"),
     ],
 )
@@ -103,7 +103,7 @@ def test_other_values_are_named(values: str, reason: str) -> None:
 )
 def test_what_is_off_or_a_default_needs_no_action(values: str) -> None:
     result = Converted(values)
-    assert (result.config, result.to_do) == ({"environment": "development", "storageClass": "standard"}, "")
+    assert (result.config, result.to_do) == ({"environment": "development"}, "")
 
 
 @pytest.mark.parametrize(
@@ -125,7 +125,7 @@ def test_what_is_off_or_a_default_needs_no_action(values: str) -> None:
 )
 def test_what_is_on_and_not_carried_needs_action(values: str) -> None:
     result = Converted(values)
-    assert result.config == {"environment": "development", "storageClass": "standard"}
+    assert result.config == {"environment": "development"}
     assert result.to_do
 
 
@@ -206,3 +206,74 @@ def test_each_key_is_carried_or_named(seed: int) -> None:
 
 def test_a_configuration_that_is_too_deep_is_a_to_do() -> None:
     assert "server.extraConfig" in Converted({"server": {"extraConfig": '{"a": ' * 1200 + "1" + " }" * 1200}}).to_do
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "server.replica",
+        "server.service.type",
+        "server.serviceAccount.create",
+        "ui.port",
+        "ui.ingress.className",
+        "dns.port",
+        "syncCatalog.prefix",
+        "connectInject.apiGateway.managedGatewayClass.service.type",
+    ],
+)
+def test_a_key_that_the_chart_ignores_gets_a_note(path: str) -> None:
+    values = {"global": {"name": "consul"}, "syncCatalog": {"enabled": True}, "ui": {"ingress": {"enabled": True}}}
+    (note,) = (note for note in Converted(merged(values, nested(path.split("."), "a"))).notes if note.key == path)
+    assert (note.needs_action, "the chart ignores this key" in note.text) == (False, True)
+
+
+@pytest.mark.parametrize(
+    "path",
+    [
+        "server.persistentVolumeClaimRetentionPolicy",
+        "global.trustedCAs",
+        "dns.clusterIP",
+        "syncCatalog.consulPrefix",
+        "connectInject.apiGateway.managedGatewayClass.service.annotations",
+    ],
+)
+def test_a_key_that_the_chart_reads_keeps_its_to_do(path: str) -> None:
+    values = {"global": {"name": "consul"}, "syncCatalog": {"enabled": True}}
+    assert path in Converted(merged(values, nested(path.split("."), "a"))).to_do
+
+
+def test_the_pods_of_the_charts_sync_need_no_action() -> None:
+    assert Converted("syncCatalog: {enabled: true, nodeSelector: 'a: b', priorityClassName: high}").to_do == ""
+
+
+@pytest.mark.parametrize("client", [{"join": ["192.0.2.10"]}, {"exposeGossipPorts": True}])
+def test_clients_of_outside_servers_cannot_join_them(client: dict[str, Any]) -> None:
+    to_do = Converted({"global": {"enabled": False}, "client": {"enabled": True, **client}}).to_do
+    assert ("runs its own servers, and cannot join others" in to_do, "serverAddresses" in to_do) == (True, False)
+
+
+def test_an_exposed_service_also_publishes_the_api() -> None:
+    to_do = Converted("server: {exposeService: {enabled: true, type: LoadBalancer}}").to_do
+    assert [text for text in ("serverAddresses", "gRPC", "HTTP API", "uiServiceType") if text not in to_do] == []
+
+
+def test_only_production_gets_a_guessed_storage_class() -> None:
+    values = "server: {replicas: 3, storageClass: ''}"
+    assert "torageClass: " not in Converted(values).printed
+    result = Converted(values, production=True)
+    assert (result.config["storageClass"], "kubectl get storageclass" in result.printed) == ("standard", True)
+
+
+@pytest.mark.parametrize(
+    ("path", "limit", "named"),
+    [
+        ("server.resources", "100Mi", "100Mi in serverResources is far below the default, 512Mi"),
+        ("client.resources", "100Mi", "100Mi in clientResources is far below the default, 256Mi"),
+        ("connectInject.sidecarProxy.resources", 50_000_000, "in envoyResources is far below"),
+        ("server.resources", "256Mi", ""),
+    ],
+)
+def test_a_low_memory_limit_is_named(path: str, limit: object, named: str) -> None:
+    result = Converted(nested(path.split("."), {"limits": {"memory": limit}}))
+    assert named in result.printed if named else "far below" not in result.printed
+    assert result.to_do == ""
