@@ -25,6 +25,7 @@ from tools.toolchain import (
     golang,
     json_schemas,
     maven_install,
+    module_files,
     nft_archive,
     pip_install,
     pulumi_home,
@@ -42,6 +43,7 @@ from tools.toolchain.part_kinds import (
     GoCompilerPart,
     GoPart,
     MavenPart,
+    ModuleFilesPart,
     NftImagePart,
     Part,
     PulumiHomePart,
@@ -168,7 +170,7 @@ async def _run(step: Step, task: Task) -> None:
 
 
 async def _make_unless_built(part: Part, task: Task) -> None:
-    if isinstance(part, GoPart | SchemasPart) and golang.version() != golang.users_version():
+    if isinstance(part, GoPart | SchemasPart | ModuleFilesPart) and golang.version() != golang.users_version():
         await _make_unless_built(GoCompilerPart("go-compiler"), task)
     lock = cache.Lock(part.name)
     try:
@@ -205,6 +207,8 @@ async def _make(part: Part, task: Task) -> None:
                 await asyncio.to_thread(python_archive.make, part, to, task)
             case SchemasPart():
                 await json_schemas.make(part, to, task, log)
+            case ModuleFilesPart():
+                await module_files.make(part, to, task, log)
             case PythonPart():
                 await pip_install.make(part, to, task, log)
             case CondaPart():

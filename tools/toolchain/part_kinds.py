@@ -248,6 +248,26 @@ class SchemasPart(Part):
 
 
 @dataclass(frozen=True)
+class ModuleFilesPart(Part):
+    """The files that match `pattern` in the Go module `origin`, in the version that the part `module_of` pins."""
+
+    module_of: str = field(kw_only=True)
+    origin: str = field(kw_only=True)
+    pattern: str = field(kw_only=True)
+
+    @property
+    def module(self) -> Path:
+        """Return the folder of the go.mod that has the version."""
+        return HERE / "go" / self.module_of
+
+    def ingredients(self) -> Iterator[bytes]:
+        """Yield the files' origin and the module's versions."""
+        yield from super().ingredients()
+        yield f"{self.origin}/{self.pattern}".encode()
+        yield (self.module / "go.mod").read_bytes()
+
+
+@dataclass(frozen=True)
 class PythonPart(Part):
     """Python packages that must not share a virtual environment with the project's, from `python/<name>`."""
 

@@ -17,6 +17,7 @@ from tools.toolchain.part_kinds import (
     GivenPart,
     GoPart,
     MavenPart,
+    ModuleFilesPart,
     NftImagePart,
     Part,
     PulumiHomePart,
@@ -308,6 +309,10 @@ PROGRAMS = (
     ),
     DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
     CondaPart("jaeger", makes=("jaeger-all-in-one",)),
+    CondaPart("traefik"),
+    ModuleFilesPart(
+        "gateway-api", module_of="external-dns", origin="sigs.k8s.io/gateway-api", pattern="config/crd/standard/*.yaml"
+    ),
     # The version of the default image of the syncs.
     CondaPart("conda-python"),
     PythonPart("patroni"),
@@ -319,7 +324,7 @@ PROGRAMS = (
     ),
     GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
 )
-"""Programs that use Consul, on which `make programs` tries the pages in docs/how-to/programs; and a trace collector."""
+"""Programs that use Consul, on which `make programs` tries the pages in docs/how-to/programs; and their neighbors."""
 
 MACHINE = (
     DebianPart(

@@ -1,0 +1,1 @@
+"""A stack beside what people already run."""
