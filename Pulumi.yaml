@@ -173,11 +173,11 @@ config:
     description: The clients outside Kubernetes that may join the cluster, with their addresses
     default: {}
   ingressEnabled:
-    description: Whether an Ingress exposes the web UI outside the Kubernetes cluster
+    description: Whether an Ingress, or with uiGateway an HTTPRoute, exposes the web UI outside Kubernetes
     default: false
   ingressHost:
     type: string
-    description: The host name of the Ingress
+    description: The host name of the Ingress or the HTTPRoute
     default: ''
   ingressPort:
     description: The port at which browsers reach the ingress controller over HTTPS, for the output uiUrl
@@ -200,6 +200,10 @@ config:
   ingressAwait:
     description: Whether an update waits, at most 10 minutes, until the ingress controller reports an address
     default: false
+  uiGateway:
+    type: string
+    description: The Gateway of Kubernetes' Gateway API through which an HTTPRoute exposes the web UI, instead of an Ingress. ingressHost, ingressPort and ingressNamespace then describe this Gateway
+    default: ''
   uiServiceType:
     type: string
     description: The type of the web UI's Service. With NodePort or LoadBalancer, anybody may connect to the servers' HTTPS port

@@ -36,7 +36,7 @@ class Parts:
     """The parts of a declared cluster, from which the outputs are computed.
 
     `tokens` are the secret IDs of the declared ACL tokens by token name, or None without ACLs. `routed` is whether the
-    declared Ingress exists, if there is one. `stanzas` are those that add-ons give to all agents.
+    declared Ingress or HTTPRoute exists, if there is one. `stanzas` are those that add-ons give to all agents.
     """
 
     cluster: Cluster
@@ -243,7 +243,7 @@ class Outputs:
     )
     ui_url: str | None = field(
         metadata=_public(
-            "The URL of the UI through the Ingress; null without an Ingress, so always in production.",
+            "The URL of the UI through the Ingress or the HTTPRoute; null without these, so always in production.",
             lambda parts: parts.cluster.settings.ui_url,
             Subject(lambda parts: parts.routed),
         )

@@ -27,7 +27,7 @@ from consul_cluster.contribution import Contribution, workload_names
 from consul_cluster.engine.failures import Failure
 from consul_cluster.engine.order import Steps, known_after
 from consul_cluster.jobs.acl_job import create_acl_job
-from consul_cluster.jobs.evidence import Evidence, gather_evidence, has_host, has_succeeded
+from consul_cluster.jobs.evidence import Evidence, gather_evidence, has_host, has_hostname, has_succeeded
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
@@ -41,6 +41,7 @@ from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
 from consul_cluster.network.ui_ingress import create_ui_ingress
+from consul_cluster.network.ui_route import create_ui_route
 from consul_cluster.outputs import Parts
 from consul_cluster.storage import Storage, create_storage
 from consul_cluster.trust.authority import AgentCertificates, Authority
@@ -222,10 +223,11 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
 
 
 def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
-    """Create the web UI's Ingress, and the CronJob that logs out dead pods. Return what the outputs need."""
+    """Create the web UI's Ingress or route, and the CronJob that logs out dead pods. Return what the outputs need."""
     cluster, authority, acl = base.cluster, base.authority, base.acl
     ingress = create_ui_ingress(cluster, authority, agents.servers, base.opts)
-    announce_ui(cluster, authority.chains, [healthy, *ingress], base.opts)
+    route, host = create_ui_route(cluster, authority, base.opts), cluster.settings.ingress_host
+    announce_ui(cluster, authority.chains, [healthy, *ingress, *route], base.opts)
     create_logout(cluster, agents.files, acl, steps.next())
     return Parts(
         cluster=cluster,
@@ -236,7 +238,7 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
         services=base.services,
         tokens=acl.current_secret_ids() if acl else None,
         evidence=agents.evidence,
-        routed=has_host(ingress, cluster.settings.ingress_host),
+        routed=has_hostname(route, host) if route else has_host(ingress, host),
         stanzas=base.added.agent_config,
     )
 

@@ -59,9 +59,10 @@ def test_the_index_lists_every_page() -> None:
     assert pages - listed == {docs / "README.md"}
 
 
-def test_the_example_settings_are_valid() -> None:
+@pytest.mark.parametrize("word", ["ingressClass", "uiGateway"])
+def test_the_example_settings_are_valid(word: str) -> None:
     page = (PROJECT_DIR / "docs/how-to/own-cluster.md").read_text()
-    (block,) = re.findall(r"```yaml\n(.*?)```", page, re.DOTALL)
+    (block,) = (block for block in re.findall(r"```yaml\n(.*?)```", page, re.DOTALL) if word in block)
     config = yaml.safe_load(block)["config"]
     settings = {key.removeprefix("consul-cluster:"): value for key, value in config.items()}
     assert Settings.model_validate_json(json.dumps(settings)).ui_url == "https://consul.example.com"

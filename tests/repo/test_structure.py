@@ -24,7 +24,11 @@ def test_the_core_names_no_add_on() -> None:
     files = [path for path in PACKAGE.rglob("*") if path.suffix in (".py", ".sh", ".md")]
     core = [path for path in files if path.relative_to(PACKAGE).parts[0] not in OUTSIDE_THE_CORE]
     assert PACKAGE / "phases.py" in core
-    assert [f"{path.name}: {word}" for path in core for word in words.findall(path.read_text())] == []
+    # The web UI belongs to the core, and so does its route through Kubernetes' Gateway API.
+    texts = {
+        path: re.sub(r"ui_gateway|uiGateway|\bGateway\b|gateway\.networking", "", path.read_text()) for path in core
+    }
+    assert [f"{path.name}: {word}" for path, text in texts.items() for word in words.findall(text)] == []
 
 
 def test_the_program_runs_the_code_beside_it(tmp_path: Path) -> None:

@@ -74,7 +74,7 @@ def observe(
     platform = (
         Question("nodes", _nodes),
         Question("StorageClasses", _storage_classes, (settings.storage_class,)) if needs_class else None,
-        Question("IngressClasses", _ingress_classes) if settings.ingress_enabled else None,
+        Question("IngressClasses", _ingress_classes) if settings.has_ingress else None,
         Question("APIs", _missing_apis, (apis,)) if apis else None,
     )
     of_add_ons = (question for inquiry in added.inquiries for question in inquiry.questions)

@@ -99,7 +99,7 @@ def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
             raise pulumi.RunError(problem)
         settings.check_new_cluster()
     signed_names = [*server_dns_names(naming, settings), *client_dns_names(naming, settings)]
-    if settings.ingress_enabled and not settings.ingress_tls_secret:
+    if settings.signs_for_ingress:
         signed_names.append(settings.ingress_host)
     if problems := [
         *refused_configs(naming, settings, added.agent_config),

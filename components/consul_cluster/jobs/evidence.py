@@ -2,8 +2,10 @@
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any, cast
 
 import pulumi
+from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.apps.v1 import DaemonSet, StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import ConfigMap
@@ -51,6 +53,13 @@ def has_host(ingresses: Sequence[Ingress], host: str) -> pulumi.Output[bool]:
     hosts = [each.spec.rules[0].host.apply(lambda found: found == host) for each in ingresses]
     # One that was not created has its inputs, but no status.
     return _all(*hosts, *(each.status.apply(lambda _: True) for each in ingresses))
+
+
+def has_hostname(routes: Sequence[CustomResource], host: str) -> pulumi.Output[bool]:
+    """Return whether the HTTPRoutes exist, and have this host."""
+    hosts = [cast("Any", route).spec.apply(lambda spec: spec["hostnames"] == [host]) for route in routes]
+    # One that was not created has its inputs, but no ID.
+    return _all(*hosts, *(route.id.apply(bool) for route in routes))
 
 
 def has_succeeded(job: Job, environment: Mapping[str, pulumi.Input[str]]) -> pulumi.Output[bool]:

@@ -78,6 +78,10 @@ class Api(NamedTuple):
 
 _CERTIFICATES = Api("cert-manager.io/v1", "Certificate", "ca_issuers", "Install cert-manager: docs/how-to/own-ca.md")
 
+_INSTALL = "Install the Gateway API 1.4 or later: docs/how-to/own-cluster.md, Reach the web UI"
+ROUTES = Api("gateway.networking.k8s.io/v1", "HTTPRoute", "ui_gateway", _INSTALL)
+BACKEND_TLS = ROUTES._replace(kind="BackendTLSPolicy")
+
 
 @dataclass(frozen=True)
 class Platform:
@@ -94,6 +98,8 @@ def needed_apis(settings: CoreSettings) -> Iterator[Api]:
     """Yield the APIs that these settings need."""
     if any(str(generation) in settings.ca_issuers for generation in settings.ca_keys):
         yield _CERTIFICATES
+    if settings.ui_gateway:
+        yield from (ROUTES, BACKEND_TLS)
 
 
 def nodes_in(items: Iterable[Mapping[str, Any]]) -> list[Node]:

@@ -46,7 +46,11 @@ def announce_ui(
 def way_to_ui(naming: Naming, settings: CoreSettings, obstacle: str, context: str = "") -> str:
     """Return the message. `obstacle` is why the Ingress does not work, and `context` that of the provider. Pure."""
     kubectl = f"kubectl {f'--context {context} ' if context else ''}-n {naming.namespace}"
-    lines = [f"The Ingress at {settings.ui_url} does not route to the web UI: {obstacle}"] if obstacle else []
+    entrance = "Gateway" if settings.ui_gateway else "Ingress"
+    lines = [f"The {entrance} at {settings.ui_url} does not route to the web UI: {obstacle}"] if obstacle else []
+    if obstacle and settings.ui_gateway:
+        describe = f"{kubectl} describe httproute,backendtlspolicy {naming.ui_service}"
+        lines.append(f"This command shows whether the Gateway has accepted the route: {describe}")
     if settings.exposes_ui_service:
         lines.append(
             f"The web UI has a {settings.ui_service_type} for HTTPS. This command shows its address and port: "
@@ -85,8 +89,8 @@ def _status(settings: CoreSettings, ca: str) -> int:
     # Browsers resolve such names by themselves (RFC 6761), and not every operating system does.
     address = "127.0.0.1" if f".{host}".endswith(".localhost") else host
     # The cluster's CA also tells this cluster from another one with the same host.
-    trust = ssl.create_default_context(cadata=None if settings.ingress_tls_secret else ca)
-    if settings.ingress_tls_secret:
+    trust = ssl.create_default_context(cadata=ca if settings.signs_for_ingress else None)
+    if not settings.signs_for_ingress:
         # The user's browser may trust other CAs than Python does. The call carries no secret.
         trust.check_hostname, trust.verify_mode = False, ssl.CERT_NONE
     with socket.create_connection((address, port), _CALL_SECONDS) as plain, closing(HTTPConnection(host, port)) as web:

@@ -18,14 +18,14 @@ from consul_cluster.trust.authority import Authority
 def create_ui_ingress(
     cluster: Cluster, authority: Authority, servers: StatefulSet, opts: pulumi.ResourceOptions
 ) -> list[Ingress]:
-    """Create an HTTPS Ingress from `ingress_host` to the servers' HTTPS port, if `ingress_enabled`.
+    """Create an HTTPS Ingress from `ingress_host` to the servers' HTTPS port, if the settings have one.
 
     It depends on the servers: with `ingress_await`, Pulumi waits until they can be reached.
 
     Raises ValueError in production.
     """
     naming, settings = cluster.naming, cluster.settings
-    if not settings.ingress_enabled:
+    if not settings.has_ingress:
         return []
     if settings.production:
         raise ValueError("the UI Ingress is not for production: use kubectl port-forward")

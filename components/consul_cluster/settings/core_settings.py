@@ -71,7 +71,7 @@ class CoreSettings(
             yield Conflict(["ingress_host"], "the Ingress needs a host name")
         elif self.ingress_enabled and self._names_agents(self.ingress_host):
             yield Conflict(["ingress_host"])
-        elif self.ingress_enabled and self.issuer and not self.ingress_tls_secret:
+        elif self.signs_for_ingress and self.issuer:
             reason = "the Ingress needs a certificate: an issuer in caIssuers signs only for agents"
             yield Conflict(["ingress_tls_secret"], reason)
         addresses, outside = self.server_addresses, self.outside_agents

@@ -1,11 +1,11 @@
-"""The settings that expose the web UI: the Ingress, and the type of its Service. Pure."""
+"""The settings that expose the web UI: the Ingress or an HTTPRoute, and the type of its Service. Pure."""
 
 from collections.abc import Iterator
 from typing import Annotated, Literal
 
 from pydantic import Field
 
-from consul_cluster.settings.kubernetes_syntax import SUBDOMAIN
+from consul_cluster.settings.kubernetes_syntax import LABEL, OBJECT_NAME, SUBDOMAIN
 from consul_cluster.settings.setting import IN_PLACE, Setting
 from consul_cluster.settings.topic import Conflict, Topic
 from consul_cluster.settings.value_types import Annotations, Host, OptionalLabel, OptionalName, matching, only
@@ -17,6 +17,9 @@ _CLASS = "kubernetes.io/ingress.class"
 OptionalHost = Annotated[
     Host, matching(f"({SUBDOMAIN})?", "a DNS name", 253), only(lambda text: not text.rpartition(".")[2].isdigit())
 ]
+OptionalParent = Annotated[
+    str, matching(f"({LABEL}/{OBJECT_NAME}(/{OBJECT_NAME})?)?", "NAMESPACE/NAME, or NAMESPACE/NAME/LISTENER", 570)
+]
 Port = Annotated[int, Field(ge=1, le=65535)]
 
 
@@ -26,7 +29,7 @@ class IngressSettings(Topic):
     ingress_enabled: Annotated[
         bool,
         Setting(
-            purpose="Whether an Ingress exposes the web UI outside the Kubernetes cluster",
+            purpose="Whether an Ingress, or with uiGateway an HTTPRoute, exposes the web UI outside Kubernetes",
             allowed="true or false; in production false",
             change=IN_PLACE,
         ),
@@ -34,7 +37,7 @@ class IngressSettings(Topic):
     ingress_host: Annotated[
         OptionalHost,
         Setting(
-            purpose="The host name of the Ingress",
+            purpose="The host name of the Ingress or the HTTPRoute",
             allowed="a DNS name such as consul.example.com; not an IP address, the name of a Kubernetes Service, or "
             "server.DATACENTER.DOMAIN; required if ingressEnabled is true",
             change=IN_PLACE,
@@ -90,6 +93,16 @@ class IngressSettings(Topic):
             change=IN_PLACE,
         ),
     ] = False
+    ui_gateway: Annotated[
+        OptionalParent,
+        Setting(
+            purpose="The Gateway of Kubernetes' Gateway API through which an HTTPRoute exposes the web UI, instead of "
+            "an Ingress. ingressHost, ingressPort and ingressNamespace then describe this Gateway",
+            allowed="NAMESPACE/NAME, or NAMESPACE/NAME/LISTENER for one listener; empty for an Ingress. It needs "
+            "ingressEnabled; in production empty",
+            change=IN_PLACE,
+        ),
+    ] = ""
     ui_service_type: Annotated[
         Literal["ClusterIP", "NodePort", "LoadBalancer"],
         Setting(
@@ -99,6 +112,16 @@ class IngressSettings(Topic):
             change=IN_PLACE,
         ),
     ] = "ClusterIP"
+
+    @property
+    def has_ingress(self) -> bool:
+        """Return whether the stack has an Ingress."""
+        return self.ingress_enabled and not self.ui_gateway
+
+    @property
+    def signs_for_ingress(self) -> bool:
+        """Return whether the cluster's own CA signs the certificate that browsers see."""
+        return self.has_ingress and not self.ingress_tls_secret
 
     @property
     def named_ingress_class(self) -> str:
@@ -112,13 +135,21 @@ class IngressSettings(Topic):
 
     @property
     def ui_url(self) -> str | None:
-        """Return the URL of the web UI through the Ingress, if there is one."""
+        """Return the URL of the web UI through the Ingress or the HTTPRoute, if there is one."""
         port = "" if self.ingress_port == 443 else f":{self.ingress_port}"
         return f"https://{self.ingress_host}{port}" if self.ingress_enabled else None
 
     def _conflicts(self) -> Iterator[Conflict]:
         if self.production and self.exposes_ui_service:
             yield Conflict(["ui_service_type"])
+        if self.ui_gateway and self.production:
+            yield Conflict(["ui_gateway"], "production must not expose the web UI: use kubectl port-forward")
+        elif self.ui_gateway and not self.ingress_enabled:
+            yield Conflict(["ui_gateway"], "the web UI is not exposed: set ingressEnabled to true, or remove uiGateway")
+        elif self.ui_gateway and self.ingress_tls_secret:
+            yield Conflict(
+                ["ingress_tls_secret"], "with uiGateway, the Gateway's listener has the certificate: remove it"
+            )
         # Kubernetes refuses an Ingress with two classes.
         if self.ingress_class and self.ingress_annotations.get(_CLASS, self.ingress_class) != self.ingress_class:
             reason = f"ingressClass is {self.ingress_class}: remove the annotation"

@@ -25,6 +25,12 @@ def test_production_has_no_ingress() -> None:
         production(ingress_enabled=True, ingress_host="a.example")
 
 
+def test_a_gateway_gets_a_route_instead_of_the_ingress() -> None:
+    declared = declare(development(ingress_enabled=True, ingress_host="a.example", ui_gateway="edge/public"))
+    assert not declared.of_kind("Ingress")
+    assert declared.of_kind("HTTPRoute")["consul-ui"]["spec"]["parentRefs"] == [{"namespace": "edge", "name": "public"}]
+
+
 def test_the_ingress_uses_a_given_certificate_or_the_clusters_own() -> None:
     shown = {"ingress_enabled": True, "ingress_host": "a.example"}
     own, given = declare(development(**shown)), declare(development(**shown, ingress_tls_secret="mine"))  # noqa: S106

@@ -26,6 +26,15 @@ INGRESS = {"ingressEnabled": "true"}
             id="two classes",
         ),
         pytest.param(INGRESS, "ingressHost", '"10.0.0.1"', id="an address for a host"),
+        pytest.param(INGRESS | {"ingressHost": "a.example"}, "uiGateway", '"public"', id="no namespace"),
+        pytest.param({}, "uiGateway", '"edge/public"', id="a Gateway without ingressEnabled"),
+        pytest.param({"environment": "production"}, "uiGateway", '"edge/public"', id="a Gateway in production"),
+        pytest.param(
+            INGRESS | {"ingressHost": "a.example", "uiGateway": "edge/public"},
+            "ingressTlsSecret",
+            '"own"',
+            id="a certificate that a Gateway would not use",
+        ),
     ],
 )
 def test_an_invalid_setting_is_one_error(others: dict[str, str], key: str, value: str) -> None:
