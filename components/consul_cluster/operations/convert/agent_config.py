@@ -26,7 +26,6 @@ _VARIABLES = {
     "CONSUL_RAFT_MULTIPLIER": "performance.raft_multiplier",
 }
 
-
 # Keys that an agent's configuration has, and a chart's values do not.
 _AGENT_KEYS = {"data_dir", "retry_join", "bootstrap_expect", "bind_addr", "ca_file", "verify_outgoing"}
 
@@ -45,16 +44,11 @@ def is_agent_file(document: Document) -> bool:
     return not document.kind and not _AGENT_KEYS.isdisjoint(document.data)
 
 
-def unread_volumes(workload: Document, container: Tree, inventory: Inventory) -> list[str]:
-    """Return the names of the Secrets and of the missing ConfigMaps that may have an agent's configuration."""
-    return [name for name, config_map in _volumes(workload, container, inventory) if not config_map]
-
-
 def agent_config(workload: Document, container: Tree, inventory: Inventory, files: Sequence[Document] = ()) -> Tree:
     """Return an agent's configuration. As in Consul, flags override files. `files` stand for unread volumes."""
     variables = dict(_variables(workload, container, inventory))
     parts: list[Tree] = [{key: variables[name] for name, key in _VARIABLES.items() if variables.get(name)}]
-    for _, found in _volumes(workload, container, inventory):
+    for _, found in config_volumes(workload, container, inventory):
         if found:
             texts = map_at(found.data, "data")
             parts += [_parsed(text_at(texts, key)) for key in sorted(texts) if key.endswith((".json", ".hcl"))]
@@ -73,7 +67,7 @@ def agent_config(workload: Document, container: Tree, inventory: Inventory, file
     return reduce(merged, filter(None, parts), Tree())
 
 
-def _volumes(workload: Document, container: Tree, inventory: Inventory) -> Iterator[tuple[str, Document | None]]:
+def config_volumes(workload: Document, container: Tree, inventory: Inventory) -> Iterator[tuple[str, Document | None]]:
     """Yield the name of each ConfigMap or Secret that may have configuration, and the ConfigMap if it is there."""
     mounts = {text_at(each, "name"): text_at(each, "mountPath") for each in list_at(container, "volumeMounts")}
     folders = ["/consul/config", *re.findall(r"""-config-(?:dir|file)[= ]["']?(\S+)""", _command(container))]

@@ -67,23 +67,19 @@ def is_default(keys: Keys, value: Any) -> bool:
 
 
 def _excludes_only_platforms(selector: Any) -> bool:
-    return not at(selector, "matchLabels") and (
-        bool(rules := list_at(selector, "matchExpressions"))
-        and all(
-            (at(rule, "key"), at(rule, "operator")) == ("openshift.io/cluster-monitoring", "DoesNotExist")
-            or (
-                (at(rule, "key"), at(rule, "operator")) == ("kubernetes.io/metadata.name", "NotIn")
-                and _PLATFORM_NAMESPACES.issuperset(map(text_at, list_at(rule, "values")))
-            )
-            for rule in rules
-        )
-    )
+    rules = list_at(selector, "matchExpressions")
+    for rule in rules:
+        test, names = (at(rule, "key"), at(rule, "operator")), {*map(text_at, list_at(rule, "values"))}
+        by_name = test == ("kubernetes.io/metadata.name", "NotIn") and names <= _PLATFORM_NAMESPACES
+        if not by_name and test != ("openshift.io/cluster-monitoring", "DoesNotExist"):
+            return False
+    return bool(rules) and not at(selector, "matchLabels")
 
 
-def is_switched_off(values: Tree, keys: Keys) -> bool:
+def is_off(values: Tree, keys: Keys) -> bool:
     """Return whether the chart ignores a group of values, because of its own switch or that of another group."""
     path, own = ".".join(keys), map_at(values, *keys)
-    if path in ("ui.service", "ui.ingress", "ui.metrics") and not _ui_is_on(values):
+    if path in ("ui.service", "ui.ingress", "ui.metrics") and not is_enabled(values, "ui"):
         return True
     if path in ("ui.metrics", "connectInject.metrics"):
         switch = "enabled" if path == "ui.metrics" else "defaultEnabled"
@@ -95,8 +91,9 @@ def is_switched_off(values: Tree, keys: Keys) -> bool:
     return bool(own) and path not in _NO_SWITCH and not flag_at(own, "enabled", default=path not in _OPT_IN)
 
 
-def _ui_is_on(values: Tree) -> bool:
-    return flag_at(values, "ui", "enabled", default=flag_at(values, "global", "enabled", default=True))
+def is_enabled(values: Tree, section: str) -> bool:
+    """Return whether the chart runs a part such as `server` or `ui`, whose default is `global.enabled`."""
+    return flag_at(values, section, "enabled", default=flag_at(values, "global", "enabled", default=True))
 
 
 def is_whole_chart(values: Tree) -> bool:

@@ -8,10 +8,11 @@ from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, O
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
 from consul_cluster.basics.image_references import tag_version
 from consul_cluster.operations.convert.documents import Document
-from consul_cluster.operations.convert.inventory import Inventory, pod_of
+from consul_cluster.operations.convert.inventory import Inventory, containers_of, pod_of
 from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_at, text_at
 
 CHART_GROUP = "consul.hashicorp.com"
+GATEWAY_GROUP = "gateway.networking.k8s.io"
 CHART = f"{CHART_GROUP}/"
 
 # The versions of the images in chart 0.32, which added transparent proxies, and named services after Services.
@@ -51,7 +52,7 @@ class MeshPod:
             return [self.number(port) or port for port in re.findall(r"[^\s,]+", text_at(self.annotations, OPEN_PORTS))]
         ports = [*map(self.number, items_of(self.annotations, "transparent-proxy-exclude-inbound-ports"))]
         # Metrics at the service's own port must not open a way around its intentions.
-        ports += {*map(self.number, items_of(self.annotations, "service-metrics-port"))} - {*self.ports}
+        ports += sorted({*map(self.number, items_of(self.annotations, "service-metrics-port"))} - {*self.ports})
         return [port for port in dict.fromkeys(ports) if port not in ("", *self.envoy_ports)][: len(OPEN_PORT_NAMES)]
 
     def number(self, port: str) -> str:
@@ -64,9 +65,10 @@ class Mesh:
 
     def __init__(self, inventory: Inventory, values: Tree) -> None:
         # The key whose image shows a chart that names a service after its first container; empty for later charts.
-        self.old_image = next((f"global.{key}" for key in _FIRST_WITH_SERVICES if _is_old(values, key)), "")
+        old = (key for key, first in _FIRST_WITH_SERVICES.items() if _is_old(text_at(values, "global", key), first))
+        self.old_image = next((f"global.{key}" for key in old), "")
         found = (_mesh_pod(each, inventory, values, is_old=bool(self.old_image)) for each in inventory.objects)
-        self.pods = [*filter(None, found)]
+        self.inventory, self.pods = inventory, [*filter(None, found)]
         self.joining = [pod for pod in self.pods if MESH not in pod.annotations]
         self.by_workload = {pod.document: pod for pod in self.pods}
         serving_last = sorted(self.pods, key=lambda pod: bool(pod.ports))
@@ -79,10 +81,8 @@ class Mesh:
         self.has_transparent = any(pod.transparent for pod in self.pods)
 
 
-def _is_old(values: Tree, key: str) -> bool:
-    image = text_at(values, "global", key)
-    is_official = re.search(r"(^|/)consul(-enterprise|-k8s)?:", image)
-    return bool(is_official) and () < tag_version(image) < _FIRST_WITH_SERVICES[key]
+def _is_old(image: str, first: tuple[int, int]) -> bool:
+    return bool(re.search(r"(^|/)consul(-enterprise|-k8s)?:", image)) and () < tag_version(image) < first
 
 
 def account_of(pod: Tree) -> str:
@@ -98,20 +98,19 @@ def items_of(annotations: Tree, name: str) -> list[str]:
 
 def declared_ports(pod: Tree) -> list[Tree]:
     """Return the ports of a pod's containers."""
-    return [map_at(port) for container in list_at(pod, "spec", "containers") for port in list_at(container, "ports")]
+    return [map_at(port) for container in containers_of(pod) for port in list_at(container, "ports")]
 
 
 def known_ports(pod: Tree) -> set[str]:
     """Return the numbers of the ports that a pod's containers declare or probe."""
-    containers = list_at(pod, "spec", "containers")
-    probes = (map_at(each, f"{name}Probe") for each in containers for name in ("readiness", "liveness", "startup"))
+    probes = (map_at(each, key) for each in containers_of(pod) for key in each if key.endswith("Probe"))
     probed = {text_at(probe, kind, "port") for probe in probes for kind in ("httpGet", "tcpSocket", "grpc")}
     return {*probed, *(text_at(port, "containerPort") for port in declared_ports(pod))} - {""}
 
 
 def _port_number(pod: Tree, port: str) -> str:
-    declared = declared_ports(pod)
-    port = next((text_at(each, "containerPort") for each in declared if port and text_at(each, "name") == port), port)
+    named = (text_at(each, "containerPort") for each in declared_ports(pod) if port and text_at(each, "name") == port)
+    port = next(named, port)
     return port if re.fullmatch("[1-9][0-9]{0,4}", port) and int(port) < 2**16 else ""
 
 
@@ -132,7 +131,7 @@ def _mesh_pod(document: Document, inventory: Inventory, values: Tree, *, is_old:
         return None
     ignored = ("metadata", "labels", f"{CHART}service-ignore")
     services = [each for each in inventory.services(document) if not flag_at(each.data, *ignored)]
-    services.sort(key=lambda each: (each.name != account, is_headless(each), len(each.name)))
+    services.sort(key=lambda each: (each.name != account, each.is_headless, len(each.name)))
     if MESH in annotations:
         return MeshPod(document, [account], [], services, transparent=False)
     first = map_at(next(iter(list_at(pod, "spec", "containers")), None))
@@ -159,8 +158,3 @@ def target_ports(service: Document) -> list[str]:
 def is_tcp(port: Tree) -> bool:
     """Return whether a port of a container or of a Service has the protocol TCP."""
     return text_at(port, "protocol") in ("", "TCP")
-
-
-def is_headless(service: Document) -> bool:
-    """Return whether a Service's name resolves to the addresses of its pods."""
-    return text_at(service.data, "spec", "clusterIP") == "None"

@@ -6,7 +6,7 @@ from functools import reduce
 from typing import Any
 
 from consul_cluster.addons.helm_values import CHART_PATHS, CHART_SECTIONS, HELM_VALUES, counterpart
-from consul_cluster.operations.convert.chart_defaults import UNSET, is_default, is_switched_off, is_whole_chart
+from consul_cluster.operations.convert.chart_defaults import UNSET, is_default, is_enabled, is_off, is_whole_chart
 from consul_cluster.operations.convert.copied_values import copied, ui_service
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
@@ -62,7 +62,7 @@ def _units(values: Tree, parents: Keys) -> Iterator[tuple[Keys, Any]]:
     """Yield the largest groups of values that have one outcome."""
     for key, value in map_at(values, *parents).items():
         keys = (*parents, key)
-        if map_at(value) and ".".join(keys) in _GROUPS and not is_switched_off(values, keys):
+        if map_at(value) and ".".join(keys) in _GROUPS and not is_off(values, keys):
             yield from _units(values, keys)
         else:
             yield keys, value
@@ -71,8 +71,8 @@ def _units(values: Tree, parents: Keys) -> Iterator[tuple[Keys, Any]]:
 def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
     file, path, value, group = origin.source, origin.key, at(values, *keys), map_at(values, *keys[:-1])
     setting, advice, needs_action = counterpart(path)
-    has_servers = flag_at(values, "server", "enabled", default=flag_at(values, "global", "enabled", default=True))
-    if setting == "serverAddresses" and not has_servers:
+    stays_on = path in _ALWAYS_ON or (".".join(keys[:-1]) in _ALWAYS_ON and keys[-1] in ("enabled", "manageSystemACLs"))
+    if setting == "serverAddresses" and not is_enabled(values, "server"):
         advice = counterpart("externalServers").advice
     if needs_action and keys[0] in CHART_SECTIONS and path not in CHART_PATHS and path not in _GROUPS:
         yield Note(file, path, "the chart ignores this key too: check its spelling", needs_action=False)
@@ -80,7 +80,7 @@ def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
         yield Note(file, path, "a template switches this feature on or off: write true or false, and convert again")
     elif path in ("server", "client") and map_at(value):
         yield Note(file, path, counterpart(f"{path}.enabled").advice, needs_action=path == "server")
-    elif _is_idle(values, keys) and path not in _ALWAYS_ON and not _stays_on(keys):
+    elif _is_idle(values, keys) and not stays_on:
         yield Note(file, path, "empty, switched off or the chart's default, so the stack's defaults apply", False)
     elif ".".join(keys[:-1]) in ("ui.service", "service") and re.fullmatch("type|annotations|nodePorts?", keys[-1]):
         yield from ui_service(origin, group)
@@ -102,7 +102,7 @@ def _has_unknown_switch(keys: Keys, value: Any) -> bool:
 def _is_idle(values: Tree, keys: Keys) -> bool:
     """Return whether a value asks for nothing: it is empty, switched off or a default that no setting takes."""
     path, value = ".".join(keys), at(values, *keys)
-    if is_switched_off(values, keys):
+    if is_off(values, keys):
         return True
     if path in HELM_VALUES and not HELM_VALUES[path].advice:
         needless = path.startswith(("ui.", "service.")) and is_default(keys, value)
@@ -114,20 +114,13 @@ def _is_idle(values: Tree, keys: Keys) -> bool:
     return is_false or value in UNSET or is_default(keys, value)
 
 
-def _stays_on(keys: Keys) -> bool:
-    return ".".join(keys[:-1]) in _ALWAYS_ON and keys[-1] in ("enabled", "manageSystemACLs")
-
-
 def _gives_way(keys: Keys, value: Any, file: ValueFile) -> bool:
     """Return whether nobody needs to act if the stack cannot take a value."""
     path = ".".join(keys)
     shipped = path in ("global.image", "image.tag") or (path, value) == ("server.replicas", 1)
     is_official = path != "global.image" or bool(re.match(r"(hashicorp/)?consul:|.*hashicorppreview/", text_at(value)))
-    return (
-        path == "server.bootstrapExpect"
-        or is_default(keys, value)
-        or (shipped and is_official and is_whole_chart(file.values))
-    )
+    is_shipped = shipped and is_official and is_whole_chart(file.values)
+    return path == "server.bootstrapExpect" or is_default(keys, value) or is_shipped
 
 
 def _comments(file: ValueFile) -> dict[str, list[str]]:

@@ -1,29 +1,21 @@
 """The ways in which a pod is reached without Envoy. The stack's NetworkPolicy closes them when it joins the mesh."""
 
 import re
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from consul_cluster.addons.catalog.annotation_rules import OPEN_PORTS, PORT, UPSTREAMS
 from consul_cluster.addons.mesh.names import STATUS_PORT
-from consul_cluster.operations.convert.chart_pods import (
-    CHART,
-    Mesh,
-    MeshPod,
-    declared_ports,
-    is_headless,
-    is_tcp,
-    items_of,
-    target_ports,
-)
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, declared_ports, is_tcp, items_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.leftovers import hosts_in
 from consul_cluster.operations.convert.outcomes import Note
-from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import flag_at, leaves, list_at, map_at, text_at
 
 # Where an Ingress, a route of OpenShift, the Gateway API, Traefik, Contour or Istio, or a webhook names its Service.
 _BACKEND = re.compile(r"\.((service|to|(backendRefs|\w*Backends|services)\.\d+)\.name|serviceName|destination\.host)$")
 
+_MANUAL = "docs/how-to/convert.md#closed-ports"
 _CLOSED = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
 _SCRAPED = f"the port is closed: scrape Envoy's metrics at {STATUS_PORT}, or list the application's in {OPEN_PORTS}"
 _SECOND_PORT = (
@@ -31,30 +23,32 @@ _SECOND_PORT = (
     "it a Service of its own (docs/how-to/addons/ports.md)"
 )
 
+# For each Service, by its namespace and name: the names and numbers of its closed ports, and "" for any of them.
+_Closed = dict[tuple[str, str], set[str]]
 
-def closed_ports(
-    printed: Sequence[Document], inventory: Inventory, mesh: Mesh, transparent: Collection[Document]
-) -> Iterator[Note]:
+
+def closed_ports(printed: list[Document], mesh: Mesh, transparent: set[Document]) -> Iterator[Note]:
     """Yield a to do for each object that needs a closed port. `transparent` has the callers whose proxy avoids it."""
-    # For each Service: each name and number of its closed ports, and "" for any of them.
-    closed: dict[tuple[str, str], set[str]] = {}
+    closed: _Closed = {}
     for pod in mesh.joining:
-        yield from _of_pod(pod, inventory.services(pod.document))
-        for service in inventory.services(pod.document):
-            yield from _of_service(service, pod, mesh)
-            for port in filter(is_tcp, list_at(service.data, "spec", "ports")):
-                if (number := pod.number(text_at(port, "targetPort") or text_at(port, "port"))) not in pod.open_ports:
-                    names = ("", number, *(text_at(port, key) for key in ("name", "port", "targetPort")))
+        yield from _of_pod(pod, mesh.inventory.services(pod.document))
+        for service in mesh.inventory.services(pod.document):
+            ports = [*filter(is_tcp, list_at(service.data, "spec", "ports"))]
+            targets = [pod.number(text_at(port, "targetPort") or text_at(port, "port")) for port in ports]
+            yield from _of_service(service, {*targets}, pod, mesh)
+            for port, target in zip(ports, targets, strict=True):
+                if target not in pod.open_ports:
+                    names = ("", target, *(text_at(port, key) for key in ("name", "port", "targetPort")))
                     closed.setdefault((service.namespace, service.name), set()).update(names)
     # The chart's transparent proxy closes its pod too.
-    plain = {key for key in closed if key not in mesh.by_service or not mesh.by_service[key].transparent}
+    plain = closed.keys() - {key for key, pod in mesh.by_service.items() if pod.transparent}
     for document in printed:
         if document.kind in ("ServiceMonitor", "PodMonitor"):
-            yield from _of_monitor(document, inventory, mesh, closed)
-        elif not pod_of(document.data) and document.kind not in ("ConfigMap", "Secret", "Service"):
+            yield from _of_monitor(document, mesh, closed)
+        elif pod_of(document.data) or document.is_service:
+            yield from () if document in transparent else _of_caller(document, mesh.inventory, plain)
+        elif document.kind not in ("ConfigMap", "Secret"):
             yield from _of_route(document, closed)
-        elif plain and document not in transparent:
-            yield from _of_caller(document, inventory, plain)
 
 
 def _of_pod(pod: MeshPod, services: Sequence[Document]) -> Iterator[Note]:
@@ -71,20 +65,18 @@ def _of_pod(pod: MeshPod, services: Sequence[Document]) -> Iterator[Note]:
     owners = [(each, each.data, list_at(each.data, "spec", "ports")) for each in services]
     for owner, data, ports in [(pod.document, template, declared_ports(template)), *owners]:
         if not all(map(is_tcp, ports)):
-            text = "the pod's UDP and SCTP ports are closed: allow them in a NetworkPolicy of your own"
-            yield Note(owner.source, "ports", text)
+            yield Note(owner.source, "ports", "UDP and SCTP ports are closed: allow them in a NetworkPolicy")
         annotations = map_at(data, "metadata", "annotations")
+        port = text_at(annotations, "prometheus.io/port")
         # Without a port, Prometheus tries all of them.
-        scraped = [*filter(None, [text_at(annotations, "prometheus.io/port")])]
-        is_open = {*(scraped or pod.open_ports)} & {str(STATUS_PORT), *pod.open_ports}
-        if flag_at(annotations, "prometheus.io/scrape", default=bool(scraped)) and not is_open:
+        is_open = port in (str(STATUS_PORT), *pod.open_ports) if port else pod.open_ports
+        if flag_at(annotations, "prometheus.io/scrape", default=bool(port)) and not is_open:
             yield Note(owner.source, "prometheus.io/port", _SCRAPED)
 
 
-def _of_service(service: Document, pod: MeshPod, mesh: Mesh) -> Iterator[Note]:
+def _of_service(service: Document, targets: set[str], pod: MeshPod, mesh: Mesh) -> Iterator[Note]:
     """Yield which connections to the ports of a Service do not arrive."""
-    source, spec, targets = service.source, map_at(service.data, "spec"), {*map(pod.number, target_ports(service))}
-    closed = targets - {*pod.open_ports}
+    source, spec, closed = service.source, map_at(service.data, "spec"), targets - {*pod.open_ports}
     if closed and text_at(spec, "type") in ("LoadBalancer", "NodePort"):
         yield Note(source, "spec.type", _CLOSED)
     if closed and spec.get("externalIPs"):
@@ -93,63 +85,44 @@ def _of_service(service: Document, pod: MeshPod, mesh: Mesh) -> Iterator[Note]:
         return
     if closed - {*pod.ports}:
         yield Note(source, "spec.ports", f"a port is not in the mesh: {_SECOND_PORT}")
-    elif targets & {*pod.ports} and targets != {pod.ports[0]} and not is_headless(service):
+    elif targets & {*pod.ports} and targets != {pod.ports[0]} and not service.is_headless:
         text = f"a transparent proxy reaches only the pod's first port: {_SECOND_PORT}"
         yield Note(source, "spec.ports", text, needs_action=mesh.has_transparent)
-    if closed and is_headless(service):
+    if closed and service.is_headless:
         text = f"connections to a headless Service bypass the mesh: list the service in its callers' {UPSTREAMS}"
         yield Note(source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 
-def _of_route(document: Document, closed: Mapping[tuple[str, str], set[str]]) -> Iterator[Note]:
+def _of_route(document: Document, closed: _Closed) -> Iterator[Note]:
     texts = {".".join(keys): text_at(value) for keys, value in leaves(document.data, in_lists=True)}
     for path in filter(_BACKEND.search, texts):
         parent, (name, namespace, *_) = path.rpartition(".")[0], f"{texts[path]}.".split(".")
         places = [f"{parent}.{key}" for key in ("port", "port.number", "port.name", "servicePort")]
         port = next(filter(None, map(texts.get, (*places, "spec.port.targetPort"))), "")
         if port in closed.get((texts.get(f"{parent}.namespace") or namespace or document.namespace, name), ()):
-            text = (
-                f"this object routes to a closed port of {name}: list the port in {OPEN_PORTS}, use apiGateways, or "
-                "put the controller into the mesh (docs/how-to/convert.md#closed-ports)"
-            )
-            yield Note(document.source, path, text)
+            text = f"the route ends at a closed port of {name}: list the port in {OPEN_PORTS}, use apiGateways,"
+            yield Note(document.source, path, f"{text} or put the controller into the mesh ({_MANUAL})")
 
 
-def _of_monitor(
-    monitor: Document, inventory: Inventory, mesh: Mesh, closed: Mapping[tuple[str, str], set[str]]
-) -> Iterator[Note]:
-    spec = map_at(monitor.data, "spec")
-    selector, others = map_at(spec, "selector", "matchLabels"), map_at(spec, "namespaceSelector")
-
-    def selects(namespace: str, data: Tree) -> bool:
-        is_near = others.get("any") or namespace in (list_at(others, "matchNames") or [monitor.namespace])
-        return bool(is_near) and selector.items() <= map_at(data, "metadata", "labels").items()
-
-    for key in ("endpoints", "podMetricsEndpoints"):
-        for index, endpoint in enumerate(list_at(spec, key)):
-            port = text_at(endpoint, "port") or text_at(endpoint, "portNumber") or text_at(endpoint, "targetPort")
-            if key == "endpoints":
-                found = [
-                    inventory.find("Service", name, place) for place, name in closed if port in closed[place, name]
-                ]
-            else:
-                found = [
-                    pod.document
-                    for pod in mesh.joining
-                    if pod.number(port) not in ("", str(STATUS_PORT), *pod.open_ports)
-                ]
-            if any(each and selects(each.namespace, pod_of(each.data) or each.data) for each in found):
-                yield Note(monitor.source, f"spec.{key}.{index}", _SCRAPED)
+def _of_monitor(monitor: Document, mesh: Mesh, closed: _Closed) -> Iterator[Note]:
+    spec, of_pods = map_at(monitor.data, "spec"), monitor.kind == "PodMonitor"
+    namespaces = list_at(spec, "namespaceSelector", "matchNames") or [monitor.namespace]
+    endpoints = list_at(spec, "podMetricsEndpoints" if of_pods else "endpoints")
+    ports = {text_at(each, key) for each in endpoints for key in ("port", "portNumber", "targetPort")} - {""}
+    pods = (pod for pod in mesh.joining if {*map(pod.number, ports)} - {"", str(STATUS_PORT), *pod.open_ports})
+    services = (mesh.inventory.find("Service", name, home) for (home, name), own in closed.items() if ports & own)
+    for target in (pod.document for pod in pods) if of_pods else filter(None, services):
+        labels = map_at(pod_of(target.data) or target.data, "metadata", "labels")
+        is_near = target.namespace in namespaces or flag_at(spec, "namespaceSelector", "any")
+        if is_near and map_at(spec, "selector", "matchLabels").items() <= labels.items():
+            yield Note(monitor.source, f"{target.kind}/{target.name}", _SCRAPED)
 
 
 def _of_caller(caller: Document, inventory: Inventory, plain: Collection[tuple[str, str]]) -> Iterator[Note]:
     """Yield the addresses of Services to which a caller without a transparent proxy connects directly."""
     listed = re.findall(r"(?<![\w.-])[\w-]+", text_at(pod_of(caller.data), "metadata", "annotations", UPSTREAMS))
     own = {(each.namespace, each.name) for each in inventory.services(caller)}
-    for place, (namespace, name) in hosts_in(caller):
+    for document, place, (namespace, name) in hosts_in(caller, inventory):
         if (namespace, name) in plain and (namespace, name) not in own and name not in listed:
-            text = (
-                f"without a transparent proxy, connections to the Service {name} reach a closed port: list it in the "
-                f"caller's {UPSTREAMS}, or list the port in its {OPEN_PORTS} (docs/how-to/convert.md#closed-ports)"
-            )
-            yield Note(caller.source, place, text)
+            text = f"{caller.name} connects to a closed port of the Service {name}: list that in its {UPSTREAMS},"
+            yield Note(document.source, place, f"{text} or the port in {name}'s {OPEN_PORTS} ({_MANUAL})")

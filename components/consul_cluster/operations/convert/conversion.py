@@ -3,7 +3,8 @@
 1. Split the files into values and objects. Leave out the objects that a controller creates.
 2. Set the old cluster's own objects apart. They give settings, and are not printed.
 3. Find the pods of the mesh, on which annotations, rules and routes depend.
-4. Turn each value and each object into outcomes: manifests, parts of the settings, and notes.
+4. Turn each value and each object into outcomes: manifests, parts of the settings, and notes. closed_ports.py and
+   service_calls.py name the connections that would fail.
 5. Join the parts of the settings. A part that the preview would refuse becomes a note.
 """
 
@@ -18,14 +19,12 @@ from consul_cluster.operations.convert.chart_values import chart_values, convert
 from consul_cluster.operations.convert.closed_ports import closed_ports
 from consul_cluster.operations.convert.custom_resources import Rule, convert_resource
 from consul_cluster.operations.convert.documents import Document, read_documents
-from consul_cluster.operations.convert.gateway_api import Gateways
+from consul_cluster.operations.convert.gateway_api import Gateways, gateway_name, is_consul_gateway, left_out
 from consul_cluster.operations.convert.gateway_guards import ServiceGuards
-from consul_cluster.operations.convert.gateway_objects import GATEWAY_GROUP, gateway_name, is_consul_gateway, referred
 from consul_cluster.operations.convert.inventory import Inventory
 from consul_cluster.operations.convert.leftovers import OldNames
 from consul_cluster.operations.convert.live_objects import controller_of
-from consul_cluster.operations.convert.old_cluster import old_cluster
-from consul_cluster.operations.convert.old_settings import convert_old_cluster
+from consul_cluster.operations.convert.old_cluster import convert_old_cluster, old_cluster
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
 from consul_cluster.operations.convert.plain_objects import convert_object
 from consul_cluster.operations.convert.releases import unwrapped
@@ -98,9 +97,7 @@ def _read(files: Mapping[str, bytes], namespace: str) -> Iterator[Document | Not
         elif owner := controller_of(each.data):
             kind, name = text_at(owner, "kind"), text_at(owner, "name")
             if (kind, name) not in present and "consul" in str(each.data):
-                yield Note(
-                    each.source, f"{kind}/{name}", "left out, because another object creates this one: pass that owner"
-                )
+                yield Note(each.source, f"{kind}/{name}", "left out, because this owner creates it: pass the owner")
             else:
                 yield Note(each.file, f"{each.kind} {each.name}", "left out, because their owners create them", False)
         else:
@@ -117,62 +114,34 @@ def _convert_objects(everything: Inventory, agent_files: Sequence[Document], val
     gateways = [each for each in inventory.objects if is_consul_gateway(each, inventory)]
     old_settings = [each.settings for each in of_old if isinstance(each, Carried)]
     of_bitnami = {"domain": values.get("domain"), "datacenter": values.get("datacenterName")}
-    old_names = OldNames(inventory, mesh, {*old, *gateways}, [*old_settings, map_at(values, "global"), of_bitnami])
+    old_names = OldNames(mesh, {*old, *gateways}, [*old_settings, map_at(values, "global"), of_bitnami])
     outcomes: list[Outcome] = []
     printed: list[Document] = []
     for document in (each for each in inventory.objects if not each.group.endswith(CHART_GROUP)):
-        if _serves_chart(document, inventory):
-            outcomes += _gateway_api_notes(document, inventory)
+        if (notes := left_out(document, inventory)) is not None:
+            outcomes += notes
         else:
             printed.append(document)
-            outcomes += convert_object(document, inventory, mesh, old_names, values)
+            outcomes += convert_object(document, mesh, old_names, values)
     yield from outcomes
-    yield from closed_ports(printed, inventory, mesh, old_names.transparent)
+    yield from closed_ports(printed, mesh, old_names.transparent)
     if mesh.old_image and mesh.joining:
         yield Note("the values", mesh.old_image, _OLD_CHART, needs_action=False)
     is_taken = _uses_default_namespace(outcomes) or any("namespace" in each for each in old_settings)
-    yield from _convert_rules(inventory, gateways, mesh, values, PROJECT if is_taken else AGENT)
+    yield from _convert_rules(gateways, mesh, values, PROJECT if is_taken else AGENT)
 
 
-def _convert_rules(
-    inventory: Inventory, gateways: Sequence[Document], mesh: Mesh, values: Tree, namespace: str
-) -> Iterator[Outcome]:
+def _convert_rules(gateways: Sequence[Document], mesh: Mesh, values: Tree, namespace: str) -> Iterator[Outcome]:
     """Yield the outcomes of the custom resources and of the Gateways, which depend on each other."""
-    resources = [each for each in inventory.objects if each.group.endswith(CHART_GROUP)]
+    resources = [each for each in mesh.inventory.objects if each.group.endswith(CHART_GROUP)]
     new_names = {each.name: gateway_service(gateway_name(each)) for each in gateways}
     found = [outcome for each in resources for outcome in convert_resource(each, new_names)]
     yield from (each for each in found if isinstance(each, Note))
     rules = [each for each in found if isinstance(each, Rule)]
     guards = ServiceGuards(resources, rules)
-    converter = Gateways(inventory, mesh, guards, namespace)
+    converter = Gateways(mesh, guards, namespace)
     routed = [*converter.convert(gateways, values)]
     yield from place_rules(rules, mesh, converter.public)
     yield from routed
-    for ingress in (each for each in resources if each.kind == "IngressGateway"):
-        services = (each for own in list_at(ingress.data, "spec", "listeners") for each in list_at(own, "services"))
-        yield from guards.unrouted((text_at(each, "name") for each in services), ingress, ingress.name)
     yield from misdirected_calls(rules, mesh)
     yield from missing_calls(rules, mesh, guards, converter.public, values)
-
-
-def _serves_chart(document: Document, inventory: Inventory) -> bool:
-    """Return whether an object of the Gateway API may be for the chart's gateways, and for no other in the files."""
-    if document.group != GATEWAY_GROUP or document.kind == "Gateway":
-        return is_consul_gateway(document, inventory)
-    if document.kind == "GatewayClass":
-        return "consul" in text_at(document.data, "spec", "controllerName")
-    return all(is_consul_gateway(each, inventory) for each in _parents(document, inventory) if each)
-
-
-def _gateway_api_notes(document: Document, inventory: Inventory) -> Iterator[Note]:
-    """Yield why an object is left out, unless it becomes a part of `apiGateways`."""
-    text = "left out, because the stack does not read this object: if another gateway needs it, apply your own file"
-    parents = _parents(document, inventory)
-    if not all(parents):
-        yield Note(document.source, "spec.parentRefs", f"{text}; otherwise pass its Gateway too")
-    elif not parents and document.kind != "Gateway":
-        yield Note(document.source, "", text, needs_action=not document.kind.startswith(("Reference", "GatewayClass")))
-
-
-def _parents(route: Document, inventory: Inventory) -> list[Document | None]:
-    return [referred(route, map_at(each), inventory) for each in list_at(route.data, "spec", "parentRefs")]

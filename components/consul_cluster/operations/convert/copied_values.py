@@ -23,7 +23,7 @@ RESTRICTING_KEYS = ("loadBalancerSourceRanges", "loadBalancerClass")
 # Settings whose keys are carried over one by one, so that a refused key does not take the others with it.
 _STRING_MAPS = ("extraEnvironment", "extraMetadata", "serviceMetadata", "ingressAnnotations", "nodeSelector")
 
-_UI = Naming(AGENT, AGENT).ui_service
+_NAMING = Naming(AGENT, AGENT)
 
 # Settings for which the chart has a list of maps, and the key that counts in the first one.
 _FIRST_ITEM = {"ingressHost": "host", "ingressTlsSecret": "secretName"}
@@ -84,7 +84,7 @@ def _config_key(origin: Carried, setting: str, keys: tuple[str, ...], value: Any
 def _done_by_stack() -> list[tuple[str, Any]]:
     """Return the keys and values that the servers' configuration has anyway, some of them in an older spelling."""
     settings = Settings.parse({"environment": "development", "uiMetricsUrl": "http://prometheus.monitoring:9090"})
-    config = agent_configs(Naming(AGENT, AGENT), settings, {}, {})[SERVER_FILE]
+    config = agent_configs(_NAMING, settings, {}, {})[SERVER_FILE]
     older = ("ui", "verify_outgoing", "verify_server_hostname", "verify_incoming_rpc")
     same = [*((key, True) for key in older), ("client_addr", "0.0.0.0")]  # noqa: S104 - compared, not bound
     return [*((".".join(keys), leaf) for keys, leaf in leaves(config)), *same]
@@ -97,7 +97,7 @@ def _metrics_url(origin: Carried, url: str) -> Iterator[Outcome]:
         return
     yield origin._replace(settings={"uiMetricsUrl": url})
     if port in ("", "80") and re.fullmatch(r"[^.]+\.[^.]+(\.svc(\..*)?)?", host):
-        text = "the servers may call only the URL's port: write one on which both the Service and its pods listen"
+        text = "the servers may connect only to the URL's port: write one on which both the Service and its pods listen"
         yield Note(origin.source, origin.key, text)
 
 
@@ -118,7 +118,7 @@ def ui_service(origin: Carried, service: Tree) -> Iterator[Outcome]:
         # An annotation may keep a load balancer private, so neither is accepted without the other.
         given = parsed(service.get("annotations"))
         annotations = {name: text_at(each) for name, each in map_at(given).items()} or given
-        metadata = {"serviceMetadata": {_UI: {"annotations": annotations}}} if annotations else {}
+        metadata = {"serviceMetadata": {_NAMING.ui_service: {"annotations": annotations}}} if annotations else {}
         yield origin._replace(settings={"uiServiceType": service["type"], **metadata})
         yield Note(file, path, counterpart("ui.service.port").advice, needs_action=False)
 

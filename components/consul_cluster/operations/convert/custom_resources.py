@@ -1,5 +1,6 @@
 """Consul's config entries for the chart's custom resources."""
 
+import re
 from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
@@ -12,29 +13,17 @@ from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import secrets_in
 from consul_cluster.operations.convert.trees import Keys, Tree, at, leaves, list_at, map_at, text_at
 
-_PEERS = (
-    "peers are a setting: set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"
-)
+_PEERS = "set peers with their exports, and run consul-cluster peer (docs/how-to/addons/peering.md)"
+_NO_LOGIN = "gateways check no login: check it in the service or its intentions, or keep the chart for this gateway"
+_NO_KIND = "the stack has no such kind: do without it, or keep the chart for it (docs/how-to/addons/official-chart.md)"
 _BY_HAND = {
     **dict.fromkeys(("ExportedServices", "PeeringAcceptor", "PeeringDialer"), _PEERS),
-    "IngressGateway": (
-        "API gateways replace ingress gateways: write its listeners in apiGateways (docs/how-to/addons/gateways.md)"
-    ),
-    "TerminatingGateway": (
-        "its services need addresses: set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)"
-    ),
+    **dict.fromkeys(("GatewayPolicy", "RouteAuthFilter"), _NO_LOGIN),
+    "IngressGateway": "API gateways replace it: write its listeners in apiGateways (docs/how-to/addons/gateways.md)",
+    "TerminatingGateway": "set externalServices and terminatingGateway (docs/how-to/addons/gateways.md)",
     "Registration": "services outside Kubernetes are a setting: set externalServices (docs/how-to/addons/services.md)",
-    **dict.fromkeys(
-        ("GatewayPolicy", "RouteAuthFilter"),
-        "gateways check no login: check it in the service or its intentions, or keep the chart for this gateway",
-    ),
-    "JWTProvider": (
-        "a provider may need keys and files: write a jwt-provider in configEntries (docs/how-to/addons/intentions.md)"
-    ),
+    "JWTProvider": "write a jwt-provider with its keys in configEntries (docs/how-to/addons/intentions.md)",
 }
-_NO_KIND = (
-    "nothing corresponds to this kind: do without it, or keep the chart for it (docs/how-to/addons/official-chart.md)"
-)
 
 # Consul refuses other keys: api/config_entry*.go in its source. A custom resource differs only in their letter case.
 _SPELLINGS = """
@@ -59,27 +48,19 @@ _VERBATIM = ("config", "arguments", "add", "set")
 _BY_NAME = ("subsets", "failover")
 
 # An entry is carried over without these keys.
+_NO_OPTIONS = "the transparent proxy has no options: check the pods (docs/how-to/addons/transparent-proxy.md)"
+_BY_ANNOTATION = "pods open ports by an annotation: see docs/how-to/addons/ports.md"
+_OF_PEERS = "only peers need this key: if you have any, set peers (docs/how-to/addons/peering.md)"
 _OMITTED = {
-    key: text
-    for keys, text in {
-        "namespace": "Consul has one namespace here: check that the service's name is unique",
-        "mode transparentProxy": (
-            "the transparent proxy has no options: check the pods (docs/how-to/addons/transparent-proxy.md)"
-        ),
-        "expose mutualTLSMode allowEnablingPermissiveMutualTLS": (
-            "pods open ports by an annotation: see docs/how-to/addons/ports.md"
-        ),
-        "meshGateway peering": "only peers need this key: if you have any, set peers (docs/how-to/addons/peering.md)",
-        "rateLimits prioritizeByLocality failoverPolicy": "this key needs Consul Enterprise: remove it",
-    }.items()
-    for key in keys.split()
+    "namespace": "Consul has one namespace here: check that the service's name is unique",
+    **dict.fromkeys(("mode", "transparentProxy"), _NO_OPTIONS),
+    **dict.fromkeys(("expose", "mutualTLSMode", "allowEnablingPermissiveMutualTLS"), _BY_ANNOTATION),
+    **dict.fromkeys(("meshGateway", "peering"), _OF_PEERS),
+    **dict.fromkeys(("rateLimits", "prioritizeByLocality", "failoverPolicy"), "it needs Consul Enterprise: remove it"),
 }
 
 # The omitted options that `ignored_options` judges.
-_CHECKED = (
-    *("mode", "mutualTLSMode", "expose.checks"),
-    *("transparentProxy.dialedDirectly", "transparentProxy.outboundListenerPort"),
-)
+_CHECKED = re.compile(r"mode|mutualTLSMode|expose\.checks|transparentProxy\.(dialedDirectly|outboundListenerPort)")
 
 
 class Rule(NamedTuple):
@@ -90,7 +71,7 @@ class Rule(NamedTuple):
 
 
 class _UnknownKeyError(Exception):
-    """Without the key, a rule could allow more calls, or lead them elsewhere. The argument is its path."""
+    """Without the key, a rule could allow more requests, or route them elsewhere. The argument is its path."""
 
 
 def convert_resource(document: Document, gateways: Mapping[str, str]) -> Iterator[Rule | Note]:
@@ -133,7 +114,7 @@ def _omission_notes(document: Document, keys: Keys) -> Iterator[Note]:
     source, path, option = document.source, ".".join(keys), {keys[-1]: at(document.data, *keys)}
     ignored = [*ignored_options(option)]
     yield from (Note(source, path, f"left out, because {text}") for text in ignored)
-    if any(value not in (False, []) and ".".join(each) not in _CHECKED for each, value in leaves(option)):
+    if any(value not in (False, []) and not _CHECKED.fullmatch(".".join(each)) for each, value in leaves(option)):
         yield Note(source, path, _OMITTED[keys[-1]])
     elif not ignored:
         yield Note(source, path, "left out, because the key changes nothing here", needs_action=False)

@@ -15,15 +15,7 @@ from consul_cluster.operations.convert.live_objects import controller_of, is_bui
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import without_secret_comments
 from consul_cluster.operations.convert.trees import Tree, list_at, map_at, text_at
-from consul_cluster.operations.convert.yaml_text import (
-    TooLargeError,
-    comments,
-    dump,
-    key_lines,
-    load,
-    load_json,
-    rewritten,
-)
+from consul_cluster.operations.convert.yaml_text import SizeError, comments, dump, key_lines, load, load_json, rewritten
 from consul_cluster.operations.terminal import OperationError
 
 KUSTOMIZATIONS = ("kustomization.yaml", "kustomization.yml", "Kustomization")
@@ -81,6 +73,11 @@ class Document:
         return self.kind == "Service" and not self.group
 
     @property
+    def is_headless(self) -> bool:
+        """Return whether a Service's name resolves to the addresses of its pods."""
+        return text_at(self.data, "spec", "clusterIP") == "None"
+
+    @property
     def source(self) -> str:
         """Return how notes name the document."""
         return f"{self.file}: {self.kind}/{self.name}" if self.kind else self.file
@@ -125,7 +122,7 @@ def _of_yaml(file: str, text_of_file: str, namespace: str) -> Iterator[Document 
     for part in _SEPARATOR.split(text_of_file):
         try:
             data = load(part)
-        except TooLargeError as error:
+        except SizeError as error:
             raise OperationError(f"{file}, line {line}: {error}") from None
         except yaml.YAMLError as error:
             line += getattr(getattr(error, "problem_mark", None), "line", 0)

@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Iterable
+from contextlib import nullcontext
 from pathlib import Path
 
 from consul_cluster.operations.convert.documents import KUSTOMIZATIONS, kustomize_advice
@@ -23,7 +24,8 @@ def read_files(names: Iterable[str]) -> tuple[dict[str, bytes], list[Note]]:
             files, skipped = _listed(Path(name)) if name != "-" and Path(name).is_dir() else ([name], [])
             notes += skipped
             for file in (each for each in files if each not in contents):
-                contents[file] = _read(file, left_bytes + 1)
+                with nullcontext(sys.stdin.buffer) if file == "-" else Path(file).open("rb") as stream:
+                    contents[file] = stream.read(left_bytes + 1)
                 if (left_bytes := left_bytes - len(contents[file])) < 0:
                     limit = f"{MOST_BYTES >> 20} MiB"
                     raise OperationError(f"with {file}, the input is larger than {limit}: convert each namespace alone")
@@ -45,10 +47,3 @@ def _listed(folder: Path) -> tuple[list[str], list[Note]]:
     text = "subfolders are not read: name those that have values or manifests"
     subfolders = (each for each in entries if each.is_dir() and not each.name.startswith("."))
     return files, notes + [Note(str(each), "", text, needs_action=False) for each in subfolders]
-
-
-def _read(file: str, most_bytes: int) -> bytes:
-    if file == "-":
-        return sys.stdin.buffer.read(most_bytes)
-    with Path(file).open("rb") as stream:
-        return stream.read(most_bytes)

@@ -3,17 +3,12 @@
 import re
 from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
+from itertools import product
 
 from consul_cluster.addons.gateways.names import gateway_service
-from consul_cluster.operations.convert.chart_pods import Mesh
+from consul_cluster.operations.convert.chart_pods import GATEWAY_GROUP, Mesh
 from consul_cluster.operations.convert.documents import Document
-from consul_cluster.operations.convert.gateway_guards import (
-    ServiceGuards,
-    listener_guards,
-    network_guards,
-    route_guards,
-)
-from consul_cluster.operations.convert.gateway_objects import attached, class_config, gateway_name
+from consul_cluster.operations.convert.gateway_guards import Attached, ServiceGuards, listener_guards, network_guards
 from consul_cluster.operations.convert.inventory import Inventory
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, text_at
@@ -30,20 +25,64 @@ _OF_RULE = re.compile(
 _ROUTE_KINDS = {"HTTP": "HTTPRoute", "HTTPS": "HTTPRoute", "TCP": "TCPRoute"}
 
 # Annotations of tools, which do not change a Gateway's Service.
-_OF_TOOLS = re.compile(
-    r"[^/]*$|[\w.-]*(argoproj\.io|helm\.sh|fluxcd\.io|consul\.hashicorp\.com|kubectl\.kubernetes\.io)/"
-)
+_OF_TOOLS = re.compile(r"[^/]*$|[\w.-]*((argoproj|fluxcd|kubectl\.kubernetes)\.io|helm\.sh|consul\.hashicorp\.com)/")
 
 # The classes that HashiCorp's chart creates.
 _CHART_CLASSES = ("consul", "consul-api-gateway")
 
 
+def is_consul_gateway(document: Document, inventory: Inventory) -> bool:
+    """Return whether an object is a Gateway of the chart."""
+    name = text_at(document.data, "spec", "gatewayClassName")
+    found = inventory.find("GatewayClass", name)
+    return document.kind == "Gateway" and "consul" in (text_at(found.data, "spec", "controllerName") if found else name)
+
+
+def left_out(document: Document, inventory: Inventory) -> list[Note] | None:
+    """Return the notes for an object of the Gateway API that may be only for the chart's gateways; otherwise None."""
+    if document.group != GATEWAY_GROUP or document.kind == "Gateway":
+        return [] if is_consul_gateway(document, inventory) else None
+    parents = [_referred(document, map_at(each), inventory) for each in list_at(document.data, "spec", "parentRefs")]
+    is_other = document.kind == "GatewayClass" and "consul" not in text_at(document.data, "spec", "controllerName")
+    if is_other or not all(is_consul_gateway(each, inventory) for each in parents if each):
+        return None
+    text = "left out, because the stack does not read this object: if another gateway needs it, apply your own file"
+    if not all(parents):
+        return [Note(document.source, "spec.parentRefs", f"{text}; otherwise pass its Gateway too")]
+    needs_action = not document.kind.startswith(("Reference", "GatewayClass"))
+    return [] if parents else [Note(document.source, "", text, needs_action)]
+
+
+def gateway_name(gateway: Document) -> str:
+    """Return a Gateway's key in the setting, which has at most 16 characters. The stack appends `-gateway`."""
+    return gateway.name.removesuffix("-gateway")[:16].rstrip("-")
+
+
+def _referred(document: Document, reference: Tree, inventory: Inventory) -> Document | None:
+    """Return the object that a route's parent or a policy's target names, if the files have it."""
+    kind, name = text_at(reference, "kind") or "Gateway", text_at(reference, "name")
+    found = inventory.find(kind, name, text_at(reference, "namespace") or document.namespace)
+    # A guard must not be lost because --namespace is not where people apply the files.
+    return found or (inventory.find(kind, name) if document.kind == "GatewayPolicy" else None)
+
+
+def _attached(inventory: Inventory, *keys: str) -> Attached:
+    """Return the objects that refer to each object by these keys of their spec, each with its references."""
+    found: Attached = {}
+    for document, key in product(inventory.objects, keys):
+        for reference in map(map_at, list_at(document.data, "spec", key) or [at(document.data, "spec", key)]):
+            if reference and (target := _referred(document, reference, inventory)):
+                found.setdefault(target, {}).setdefault(document, []).append(reference)
+    return found
+
+
 class Gateways:
     """Converts the Gateways. `namespace` is the stack's, and `public` collects the services behind the listeners."""
 
-    def __init__(self, inventory: Inventory, mesh: Mesh, guards: ServiceGuards, namespace: str) -> None:
-        self._inventory, self._mesh, self._guards, self._namespace = inventory, mesh, guards, namespace
-        self._routes, self._policies = attached(inventory, "parentRefs"), attached(inventory, "targetRef", "targetRefs")
+    def __init__(self, mesh: Mesh, guards: ServiceGuards, namespace: str) -> None:
+        self._inventory, self._mesh, self._guards, self._namespace = mesh.inventory, mesh, guards, namespace
+        self._routes = _attached(mesh.inventory, "parentRefs")
+        self._policies = _attached(mesh.inventory, "targetRef", "targetRefs")
         self.public: set[str] = set()
 
     def convert(self, gateways: Sequence[Document], values: Tree) -> Iterator[Outcome]:
@@ -62,11 +101,21 @@ class Gateways:
                 yield Note(source, "", f"the gateway's Service gets the type ClusterIP, because {reason}")
             for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
                 yield from self._listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type)
-            rules = ((route, rule) for route in routes for rule in list_at(route.data, "spec", "rules"))
-            wanted = {
-                _service(route, each, self._mesh) for route, rule in rules for each in list_at(rule, "backendRefs")
-            }
-            yield from self._guards.unrouted(sorted(wanted - self.public), gateway, gateway_service(name))
+            rules = [(route, rule) for route in routes for rule in list_at(route.data, "spec", "rules")]
+            wanted = {_service(route, to, self._mesh) for route, rule in rules for to in list_at(rule, "backendRefs")}
+            yield from self._unrouted(gateway, sorted(wanted - self.public), gateway_service(name))
+        for ingress in (each for each in self._inventory.objects if each.kind == "IngressGateway"):
+            services = (each for own in list_at(ingress.data, "spec", "listeners") for each in list_at(own, "services"))
+            yield from self._unrouted(ingress, [text_at(each, "name") for each in services], ingress.name)
+
+    def _unrouted(self, gateway: Document, services: Sequence[str], caller: str) -> Iterator[Note]:
+        """Yield the intentions that a gateway would bypass if the user wrote its routes to these services by hand."""
+        text = (
+            f"for a route of {gateway.kind}/{gateway.name} in apiGateways, the stack allows every request and "
+            "overrides this rule: when you add that route, move the rule to configEntries, and name the gateway "
+            f"{gateway_service(gateway_name(gateway))} in its Sources (docs/how-to/convert.md#gateways)"
+        )
+        yield from (Note(each.source, "", text) for each in self._guards.intentions(services, caller))
 
     def _listener(self, gateway: Document, key: str, listener: Tree, service_type: str) -> Iterator[Outcome]:
         source, name, guards = gateway.source, gateway_name(gateway), self._guards
@@ -76,8 +125,7 @@ class Gateways:
         guarding = [each for each, references in candidates if _chooses(each, references, listener)]
         targets = [target for route in routes for target in _targets(route, listener, self._mesh)]
         services, caller = guards.reached(each["service"] for each in targets), gateway_service(name)
-        lost = [*listener_guards(listener, self._policies.get(gateway, {}))]
-        lost += [guard for route in guarding for guard in route_guards(route, self._policies.get(route, ()))]
+        lost = [*listener_guards(gateway, listener, guarding, self._policies)]
         lost += [guard for service in services for guard in guards.lost(service, caller)]
         if lost:
             text = "left out, because anybody could use its routes without this guard (docs/how-to/convert.md#gateways)"
@@ -139,17 +187,16 @@ def _route_notes(route: Document, references: Sequence[Tree], gateway: Document)
 
 def _service_type(gateway: Document, inventory: Inventory, values: Tree) -> tuple[str, str]:
     """Return the type of a Gateway's Service. If it is ClusterIP as a precaution, also return why, and what to do."""
-    if config := class_config(gateway, inventory):
+    name = text_at(gateway.data, "spec", "gatewayClassName")
+    found = inventory.find("GatewayClass", name)
+    if config := found and inventory.find("GatewayClassConfig", text_at(found.data, "spec", "parametersRef", "name")):
         wanted = text_at(config.data, "spec", "serviceType") or "ClusterIP"
-    elif text_at(gateway.data, "spec", "gatewayClassName") in _CHART_CLASSES:
+    elif name in _CHART_CLASSES:
         wanted = text_at(values, "connectInject", "apiGateway", "managedGatewayClass", "serviceType") or "LoadBalancer"
     else:
         return "ClusterIP", "the class may be private: pass the GatewayClass and GatewayClassConfig too"
     if wanted != "ClusterIP" and (guards := ", ".join(network_guards(gateway, inventory))):
-        return (
-            "ClusterIP",
-            f"the stack does not keep {guards}: restrict the callers in another way, and set serviceType",
-        )
+        return "ClusterIP", f"the stack does not keep {guards}: restrict callers in another way, and set serviceType"
     return wanted, ""
 
 

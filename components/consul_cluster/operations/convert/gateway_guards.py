@@ -4,41 +4,38 @@ The stack adds an intention that allows the gateway to call its services. So a r
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS
-from consul_cluster.addons.gateways.names import gateway_service
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
-from consul_cluster.operations.convert.gateway_objects import gateway_name
 from consul_cluster.operations.convert.inventory import Inventory
-from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, text_at
 
 _HARMLESS_FILTERS = ("RouteRetryFilter", "RouteTimeoutFilter")
 _PRIVATE = re.compile("internal|private|source-ranges|security-groups|acl|allowed", re.IGNORECASE)
 
+Attached = dict[Document, dict[Document, list[Tree]]]
+"""For each object, the objects that refer to it, with their references."""
 
-def listener_guards(listener: Tree, policies: Mapping[Document, Sequence[Tree]]) -> Iterator[str]:
-    """Yield the policies of a Gateway that apply to a listener, and the parts of its TLS that the setting lacks."""
-    for policy, targets in policies.items():
+
+def listener_guards(gateway: Document, listener: Tree, routes: list[Document], policies: Attached) -> Iterator[str]:
+    """Yield the policies and filters of a listener and its routes, and the parts of its TLS that the setting lacks."""
+    for policy, targets in policies.get(gateway, {}).items():
         if any(at(each, "sectionName") in (None, "", at(listener, "name")) for each in targets):
             yield f"{policy.kind}/{policy.name}"
     tls = map_at(listener, "tls")
     yield from (f"tls.{key}" for key in tls if tls[key] and key not in ("mode", "certificateRefs"))
     if text_at(listener, "protocol") == "HTTPS" and not list_at(tls, "certificateRefs"):
         yield "HTTPS without certificateRefs"
-
-
-def route_guards(route: Document, policies: Iterable[Document]) -> Iterator[str]:
-    """Yield what guards a route. A rule without a Service counts, because a shorter prefix would serve its path."""
-    yield from (f"{policy.kind}/{policy.name}" for policy in policies)
-    for index, rule in enumerate(list_at(route.data, "spec", "rules")):
-        for keys, kind in leaves(rule, in_lists=True):
-            if keys[-2:] == ("extensionRef", "kind") and kind not in _HARMLESS_FILTERS:
-                yield f"the {text_at(kind)} of {route.kind}/{route.name}"
-        if not list_at(rule, "backendRefs"):
-            yield f"the rule {index} of {route.kind}/{route.name}, which calls no Service"
+    for route in routes:
+        yield from (f"{policy.kind}/{policy.name}" for policy in policies.get(route, ()))
+        for index, rule in enumerate(list_at(route.data, "spec", "rules")):
+            kinds = (kind for keys, kind in leaves(rule, in_lists=True) if keys[-2:] == ("extensionRef", "kind"))
+            yield from (f"the {kind} of {route.kind}/{route.name}" for kind in kinds if kind not in _HARMLESS_FILTERS)
+            # A shorter prefix would serve the rule's path.
+            if not list_at(rule, "backendRefs"):
+                yield f"the rule {index} of {route.kind}/{route.name}, which has no Service"
 
 
 def network_guards(gateway: Document, inventory: Inventory) -> Iterator[str]:
@@ -49,16 +46,11 @@ def network_guards(gateway: Document, inventory: Inventory) -> Iterator[str]:
         if "consul.hashicorp.com/" not in key and _PRIVATE.search(f"{key}={text_at(value)}"):
             yield key
     yield from (f"spec.{key}" for key in ("addresses", "tls") if spec.get(key))
-    for each in inventory.objects:
-        if each.kind == "NetworkPolicy" and each.namespace == gateway.namespace and _limits_callers(each, gateway):
-            yield f"{each.kind}/{each.name}"
-
-
-def _limits_callers(policy: Document, gateway: Document) -> bool:
-    selected = {text_at(value) for value in map_at(policy.data, "spec", "podSelector", "matchLabels").values()}
-    return bool(selected & {gateway.name, "api-gateway"}) and any(
-        at(rule, "from") for rule in list_at(policy.data, "spec", "ingress")
-    )
+    for policy in (each for each in inventory.objects if each.kind == "NetworkPolicy"):
+        selected = {text_at(value) for value in map_at(policy.data, "spec", "podSelector", "matchLabels").values()}
+        limits_callers = any(at(rule, "from") for rule in list_at(policy.data, "spec", "ingress"))
+        if policy.namespace == gateway.namespace and selected & {gateway.name, "api-gateway"} and limits_callers:
+            yield f"{policy.kind}/{policy.name}"
 
 
 class ServiceGuards:
@@ -111,19 +103,13 @@ class ServiceGuards:
                     yield f"the wildcard of {name}, unless the intentions of {service} name the gateway"
                 decided = decided or bool(source)
 
-    def unrouted(self, services: Iterable[str], gateway: Document, caller: str) -> Iterator[Note]:
-        """Yield the rules that a gateway would bypass if the user wrote its routes to these services by hand."""
-        text = (
-            f"a route of {gateway.kind}/{gateway.name} in apiGateways gets an intention that allows every request and "
-            "overrides this rule: with that route, write the rule in configEntries, and name the gateway "
-            f"{gateway_service(gateway_name(gateway))} in its Sources (docs/how-to/convert.md#gateways)"
-        )
-        names = self.reached(services)
-        for service in self._resources if ANY_SERVICE in names else names:
+    def intentions(self, services: Sequence[str], caller: str) -> Iterator[Document]:
+        """Yield the services' own ServiceIntentions, and those for all services that restrict a caller."""
+        for service in self._resources if ANY_SERVICE in services else self.reached(services):
             for resource in (each for each in self._of(service) if each.kind == "ServiceIntentions"):
                 entry = self._entries.get(resource, {})
                 if entry.get("Name") != ANY_SERVICE or _restricts(_source(entry, caller)):
-                    yield Note(resource.source, "", text)
+                    yield resource
 
     def _of(self, service: str) -> list[Document]:
         return [*self._resources.get(service, ()), *self._resources.get(ANY_SERVICE, ())]

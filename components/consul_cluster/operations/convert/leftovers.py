@@ -7,12 +7,13 @@ import re
 from base64 import b64decode
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
+from functools import cache
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, TRANSPARENT
-from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, TRANSPARENT, UPSTREAMS
 from consul_cluster.operations.convert.chart_pods import CHART, Mesh, known_ports, target_ports
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
+from consul_cluster.operations.convert.old_cluster import used_by
 from consul_cluster.operations.convert.outcomes import Carried, Note
 from consul_cluster.operations.convert.trees import Keys, Tree, flag_at, leaves, list_at, map_at, text_at
 
@@ -50,23 +51,22 @@ _DNS = (
 )
 _DNS_COMMENT = f"# This value is a guess. {_OTHER_DNS}"
 _OTHER_ZONE = "even with clusterDns, pods resolve only the names of the stack's domain and datacenter: change this name"
-_MESH = "this name does not lead through the mesh: call the service by its Service, or as an upstream at 127.0.0.1"
+_MESH = "this name does not route through the mesh: use the service's Service, or an upstream at 127.0.0.1"
 _VIRTUAL = (
-    "virtual names work only from a transparent proxy to a service of the mesh: pass both workloads, or call the "
-    "service by its Service, or as an upstream at 127.0.0.1"
+    "virtual names work only from a transparent proxy to a service of the mesh: pass both workloads, or use its "
+    "Service, or an upstream at 127.0.0.1"
 )
-_CHART_VARIABLES = "the stack does not set the chart's variables for upstreams: call the upstream at 127.0.0.1:PORT"
+_CHART_VARIABLES = (
+    "the stack does not set the chart's variables for upstreams: connect to the upstream at 127.0.0.1:PORT"
+)
 _GATEWAY = "the chart's gateway is replaced: use the Service consul-NAME-gateway in the cluster's namespace"
 
 
 class OldNames:
-    """The names by which callers reach the old cluster.
+    """How callers reach the old cluster. `old` has its objects and Gateways, `configs` its domain and datacenter."""
 
-    `old` has the old cluster's objects and Gateways, and `inventory` has the others. `configs` may have the keys
-    `domain` and `datacenter`.
-    """
-
-    def __init__(self, inventory: Inventory, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> None:
+    def __init__(self, mesh: Mesh, old: Collection[Document], configs: Sequence[Tree]) -> None:
+        objects = mesh.inventory.objects
         domains = [*filter(None, (text_at(each, "domain") for each in configs))]
         domain = next((each for each in domains if each != "cluster.local"), "consul")
         datacenter = next(filter(None, (text_at(each, "datacenter") for each in configs)), "dc1")
@@ -74,16 +74,14 @@ class OldNames:
         # The endings of the names that the new cluster resolves too.
         self.zones = {domain, f"{datacenter}.{domain}"}
         pods = {pod.document for pod in mesh.pods if pod.transparent or TRANSPARENT in text_at(pod.annotations, MESH)}
-        others = {each.namespace for each in inventory.objects if pod_of(each.data) and each not in pods}
+        others = {each.namespace for each in objects if pod_of(each.data) and each not in pods}
         namespaces = {each.namespace for each in pods} - others
         # The workloads with a transparent proxy, and the other objects of namespaces whose pods all have one.
-        self.transparent = pods | {each for each in inventory.objects if each.namespace in namespaces}
+        self.transparent = pods | {each for each in objects if each.namespace in namespaces}
         self.services = {(each.namespace, each.name) for each in old if each.is_service}
         self.gateways = {(each.namespace, each.name) for each in old if each.kind == "Gateway"}
         self.in_mesh = mesh.by_name
-        ports = (
-            target_ports(each) if each.is_service else known_ports(pod_of(each.data)) for each in inventory.objects
-        )
+        ports = (target_ports(each) if each.is_service else known_ports(pod_of(each.data)) for each in objects)
         self.port_is_consuls = not any("8500" in each for each in ports)
 
 
@@ -125,15 +123,14 @@ def old_addresses(document: Document, old: OldNames) -> Iterator[Note | Carried]
     for place, line in _lines(document):
         found = [_CHART_VARIABLES] if re.search("_CONNECT_SERVICE_(HOST|PORT)", line) else []
         found += [_name_advice(document, name, kind, zone, old) for name, kind, zone in names.findall(line)]
-        for name, namespace in _HOST.findall(line):
-            service = (namespace or document.namespace, name)
-            found += [_API] if service in old.services or _CHART_SERVICE.fullmatch(name) else []
-            found += [_GATEWAY] if service in old.gateways else []
         is_port = _PLAIN_PORT.search(line) and (old.port_is_consuls or "consul" in line.lower())
         found += [_API] if is_port or _API_FORMS.search(line) else []
         yield from (Note(document.source, place, text, needs_action=text != _DNS) for text in found)
         if _DNS in found:
             yield Carried(document.source, place, {"clusterDns": "coredns"}, [_DNS_COMMENT])
+    for place, service in _hosts(document):
+        if service in old.gateways or service in old.services or _CHART_SERVICE.fullmatch(service[1]):
+            yield Note(document.source, place, _GATEWAY if service in old.gateways else _API)
     for variable in (each for container in containers_of(pod_of(document.data)) for each in list_at(container, "env")):
         name, origin = text_at(variable, "name"), map_at(variable, "valueFrom")
         # The node's address is wrong for sure. A value from another object may be right.
@@ -141,12 +138,18 @@ def old_addresses(document: Document, old: OldNames) -> Iterator[Note | Carried]
             yield Note(document.source, name, _API, needs_action="fieldRef" in origin)
 
 
-def hosts_in(document: Document) -> Iterator[tuple[str, tuple[str, str]]]:
-    """Yield the place of each host that may be a Service, with that Service's namespace and name."""
-    for place, line in _lines(document):
-        # The annotations of both meshes list services, and not hosts.
-        for name, namespace in () if CHART in place or PREFIX in place else _HOST.findall(line):
-            yield place, (namespace or document.namespace, name)
+def hosts_in(caller: Document, inventory: Inventory) -> Iterator[tuple[Document, str, tuple[str, str]]]:
+    """Yield each host in a caller, its ConfigMaps and its Secrets: the object, the place, and the Service it may be."""
+    for each in filter(None, dict.fromkeys((caller, *used_by(caller, inventory)))):
+        yield from ((each, place, service) for place, service in _hosts(each))
+
+
+@cache
+def _hosts(document: Document) -> list[tuple[str, tuple[str, str]]]:
+    lists_of_services = (MESH, UPSTREAMS, f"{CHART}connect-service-upstreams")
+    lines = ((place, line) for place, line in _lines(document) if not place.endswith(lists_of_services))
+    found = ((place, host) for place, line in lines for host in _HOST.findall(line))
+    return [(place, (namespace or document.namespace, name)) for place, (name, namespace) in found]
 
 
 def _name_advice(caller: Document, name: str, kind: str, zone: str, old: OldNames) -> str:

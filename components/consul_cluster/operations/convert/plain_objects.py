@@ -3,22 +3,12 @@
 The private functions change `data`, which is a copy of the document's.
 """
 
-import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from copy import deepcopy
 
 from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
-from consul_cluster.addons.catalog.cel import PREFIX
-from consul_cluster.operations.convert.chart_annotations import (
-    OF_PODS,
-    OF_SERVICES,
-    SERVICE_NAME,
-    Annotation,
-    pod_annotations,
-    removal_note,
-    service_annotations,
-)
-from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, account_of, covers
+from consul_cluster.operations.convert.chart_annotations import SERVICE_NAME, annotate, annotate_pod, synced
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, account_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, containers_of, is_patch, pod_of
 from consul_cluster.operations.convert.leftovers import OldNames, chart_keys, old_addresses, old_selectors
@@ -29,11 +19,9 @@ from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, map_
 from consul_cluster.operations.convert.yaml_text import dump, rewritten
 
 
-def convert_object(
-    document: Document, inventory: Inventory, mesh: Mesh, old_names: OldNames, values: Tree
-) -> Iterator[Outcome]:
+def convert_object(document: Document, mesh: Mesh, old_names: OldNames, values: Tree) -> Iterator[Outcome]:
     """Yield an object's manifest, with the settings and the objects that it needs."""
-    source, data = document.source, deepcopy(document.data)
+    source, data, inventory = document.source, deepcopy(document.data), mesh.inventory
     yield from old_addresses(document, old_names)
     yield from old_selectors(document, inventory, old_names)
     if document.kind == "Secret":
@@ -51,25 +39,23 @@ def convert_object(
             yield Note(source, "", f"left out, because {obstacle}, and convert again")
             return
         if MESH not in old:
-            # Without a transparent proxy, the chart ignores the exclusions too.
-            read = OF_PODS if pod.transparent else f"{OF_PODS}|transparent-proxy-.*"
-            yield from _annotate(document, template, pod_annotations(pod, mesh, values), read)
+            yield from annotate_pod(pod, template, mesh, values)
             yield from _set_account(pod, template, inventory)
         if pod.transparent:
             text = "the transparent proxy needs NET_ADMIN, which Pod Security baseline and restricted refuse"
             yield Note(document.file, "", f"{text} (docs/how-to/addons/transparent-proxy.md)", needs_action=False)
     elif CHART_INJECT in old and not flag_at(old, CHART_INJECT):
-        yield from _annotate(document, template, [("mesh", "false")], "connect-inject")
+        yield from annotate(document, template, [("mesh", "false")], "connect-inject")
     elif document.is_service:
-        yield from _sync(document, data, map_at(values, "syncCatalog"), mesh)
+        yield from synced(document, data, map_at(values, "syncCatalog"), mesh)
     if not (values or pod):
         yield from _undecided(document, old, CHART_INJECT)
     if not values and document.is_service:
         yield from _undecided(document, map_at(document.data, "metadata", "annotations"), f"{CHART}service-sync")
-    yield from _annotate(document, template)
+    yield from annotate(document, template)
     # An operator may copy the annotations of its custom resource to pods.
     if template or ("." not in document.group.removesuffix(".k8s.io") and not is_patch(data)):
-        yield from _annotate(document, data)
+        yield from annotate(document, data)
     annotations = map_at(template, "metadata", "annotations")
     if MESH in annotations and flag_at(values, "connectInject", "default"):
         # While both clusters run, the chart would add a second Envoy.
@@ -91,9 +77,7 @@ def _obstacle(pod: MeshPod, inventory: Inventory) -> str:
     if text_at(template, "metadata", "annotations", f"{CHART_INJECT}-status"):
         return "the pod has the chart's sidecars: pass the manifest from which it was created"
     if pod.transparent and level in ("baseline", "restricted"):
-        return (
-            f"its namespace refuses NET_ADMIN: set {CHART}transparent-proxy to false (docs/how-to/addons/upstreams.md)"
-        )
+        return f"its namespace refuses NET_ADMIN: list its upstreams, set {CHART}transparent-proxy to false"
     return ""
 
 
@@ -101,21 +85,6 @@ def _undecided(document: Document, annotations: Tree, switch: str) -> Iterator[N
     """Yield a note if the chart's annotations have an effect only by a default in its values, which are missing."""
     if switch not in annotations and any(key.startswith(CHART) for key in annotations):
         yield Note(document.source, switch, "the chart's values decide without this key: pass them too, or write it")
-
-
-def _annotate(document: Document, data: Tree, new: Iterable[Annotation | Note] = (), read: str = "") -> Iterator[Note]:
-    """Replace the chart's annotations. Yield a note for each whose name does not match `read`."""
-    old = map_at(data, "metadata", "annotations")
-    result = {key: value for key, value in old.items() if not key.startswith(CHART)}
-    for key in (key for key in old if key not in result and not re.fullmatch(read, key[len(CHART) :])):
-        yield removal_note(document, key, text_at(old, key), is_read=read.startswith((OF_PODS, OF_SERVICES)))
-    for each in new:
-        if isinstance(each, Note):
-            yield each
-        elif each[1]:
-            result.setdefault(PREFIX + each[0], each[1])
-    if result != old:
-        data["metadata"] = map_at(data, "metadata") | {"annotations": result}
 
 
 def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Outcome]:
@@ -132,25 +101,6 @@ def _set_account(pod: MeshPod, data: Tree, inventory: Inventory) -> Iterator[Out
     yield Note(document.source, "serviceAccountName", text + to_do, needs_action=bool(to_do))
     if not inventory.find("ServiceAccount", name, document.namespace):
         yield Manifest(dump(document.neighbor("ServiceAccount", name)))
-
-
-def _sync(service: Document, data: Tree, sync: Tree, mesh: Mesh) -> Iterator[Outcome]:
-    old, key = map_at(data, "metadata", "annotations"), f"{CHART}service-sync"
-    by_default = flag_at(sync, "enabled") and all(flag_at(sync, each, default=True) for each in ("default", "toConsul"))
-    if f"{PREFIX}service" in old or not covers(sync, service.namespace):
-        return
-    is_cluster_ip = text_at(data, "spec", "type") in ("", "ClusterIP")
-    if is_cluster_ip and not flag_at(sync, "syncClusterIPServices", default=True):
-        return
-    if not flag_at(old, key, default=by_default):
-        yield from _annotate(service, data, [("service", "false")] if key in old else [], "service-sync")
-    elif (service.namespace, service.name) in mesh.by_service:
-        yield Note(service.source, "", "not synced, because the Service's pods are in the mesh", needs_action=False)
-    else:
-        yield from _annotate(service, data, service_annotations(service, sync), OF_SERVICES)
-        settings = {"clientNamespaces": [service.namespace], "registerServices": True}
-        suffix = flag_at(sync, "addK8SNamespaceSuffix", default=True)
-        yield Carried(service.source, key, settings | {"serviceNamespaceSuffix": suffix})
 
 
 def _move_secrets(document: Document, data: Tree) -> Iterator[Note]:

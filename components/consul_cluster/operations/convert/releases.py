@@ -18,11 +18,9 @@ from consul_cluster.operations.convert.yaml_text import load
 _CHART = re.compile(r"(.*/)?((hashicorp|bitnami)-)?consul(-helm|-chart)?(-v?\d[\w.]*\.tgz|\.git)?/?")
 
 # Keys whose values are in other objects or files, or that change what the chart renders.
+_NOT_READ = "these values are not read: pass them as a file with consul in its name, and remove this key"
 _UNREAD = {
-    **dict.fromkeys(
-        ("valuesFrom", "valuesSecrets", "valueFileSecrets", "fileParameters"),
-        "these values are not read: pass them as a file with consul in its name, and remove this key",
-    ),
+    **dict.fromkeys(("valuesFrom", "valuesSecrets", "valueFileSecrets", "fileParameters"), _NOT_READ),
     "postRenderers": "patches of the chart's objects are not read: look for settings that do the same, and remove them",
 }
 

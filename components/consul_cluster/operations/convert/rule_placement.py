@@ -34,8 +34,7 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         name, protocol = pod.names[0], text_at(pod.annotations, _PROTOCOL).lower()
         if protocol not in ("", _protocol(name, last)):
             yield Note(pod.document.source, _PROTOCOL, f"write a ServiceDefaults for {name} with protocol: {protocol}")
-    owners = _owners(rules, mesh.pods)
-    of_stack = _with_dependencies([rule for rule in rules if not _fits_team(rule, owners)], rules, public)
+    of_stack = _with_dependencies([*_without_team(rules, mesh.pods)], rules, public)
     for document, entry in rules:
         named = {*services_of(entry), *(text_at(each, "Name") for each in list_at(entry, "Sources"))}
         pods = [pod for name in sorted(named) for pod in mesh.by_name.get(name, ()) if pod.ports[1:] or pod.names[1:]]
@@ -100,7 +99,7 @@ def missing_calls(
 
 def _destinations(pod: MeshPod, mesh: Mesh, guards: ServiceGuards) -> list[str]:
     """Return the services whose intentions decide on a pod's upstreams, and on the Services that its manifest names."""
-    named = (mesh.by_service.get(service) for _, service in (hosts_in(pod.document) if pod.transparent else ()))
+    named = (mesh.by_service.get(host) for *_, host in hosts_in(pod.document, mesh.inventory) if pod.transparent)
     reached = guards.reached([*pod.upstreams, *(each.names[0] for each in named if each and each.names != pod.names)])
     # A name without pods that only routes to other services needs no intention.
     ends = (name for name in reached if name in mesh.by_name or not guards.reached([name])[1:])
@@ -130,11 +129,11 @@ def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
     if {*pod.names[1:]} & {*services_of(entry), *(text_at(each, "Name") for each in callers)}:
         yield f"the rule names a port of {name} as a service: use {name}"
     if ("JWT" in entry or _has_permissions(entry)) and pod.ports[1:] and entry["Name"] == name:
-        yield "with several ports, JWT is not checked and Permissions deny all calls: run a Deployment for each port"
+        yield "with several ports, JWT is not checked and Permissions deny all traffic: run a Deployment for each port"
 
 
-def _owners(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> dict[str, set[str]]:
-    """Return the namespaces of each service. To reserve an unknown name could lock out its real owner."""
+def _without_team(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> Iterator[Rule]:
+    """Yield the rules that no team can own. To reserve an unknown name could lock out its real owner."""
     owners: dict[str, set[str]] = {}
     for pod in pods:
         owners.setdefault(pod.names[0], set()).add(pod.document.namespace)
@@ -142,13 +141,10 @@ def _owners(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> dict[str, set[str
     for document, entry in rules:
         if entry["Kind"] in ROUTING and document.namespace in namespaces and len(services_of(entry)) > 1:
             owners.setdefault(text_at(entry, "Name"), {document.namespace})
-    return owners
-
-
-def _fits_team(rule: Rule, owners: dict[str, set[str]]) -> bool:
-    namespace = rule.document.namespace
-    own = {name for name in services_of(rule.entry) if owners.get(name) == {namespace}}
-    return belongs_to(rule.entry, Team(namespace, own, TEAM_KINDS))
+    for rule in rules:
+        own = {name for name in services_of(rule.entry) if owners.get(name) == {rule.document.namespace}}
+        if not belongs_to(rule.entry, Team(rule.document.namespace, own, TEAM_KINDS)):
+            yield rule
 
 
 def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[str]) -> set[Document]:

@@ -1,19 +1,22 @@
-"""Calls that do not go where a Service, an upstream or a rule says.
+"""Connections that do not go where a Service, an upstream or a rule says.
 
-docs/how-to/addons/transparent-proxy.md lists where a call differs from its Service.
+docs/how-to/addons/transparent-proxy.md lists where a connection differs from its Service.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
 
 from consul_cluster.addons.syncs.program.mesh.differences import MANUAL
 from consul_cluster.addons.syncs.program.mesh.mesh_state import read_service
-from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, is_headless
+from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import pod_of
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.rule_placement import ROUTING
 from consul_cluster.operations.convert.trees import Tree, at, list_at, map_at, text_at
+
+_CANARY = "docs/how-to/addons/transparent-proxy.md#send-a-share-of-the-traffic-to-a-canary"
+_SUBSETS = "docs/how-to/addons/transparent-proxy.md#switch-between-blue-and-green"
 
 
 def misdirected_calls(rules: Sequence[Rule], mesh: Mesh) -> Iterator[Note]:
@@ -23,7 +26,7 @@ def misdirected_calls(rules: Sequence[Rule], mesh: Mesh) -> Iterator[Note]:
         targets.setdefault(text_at(entry, "Name"), []).extend(_default_targets(entry))
     selected: dict[Document, list[MeshPod]] = {}
     for pod in (each for each in mesh.pods if each.ports):
-        for service in (each for each in pod.services if not is_headless(each)):
+        for service in (each for each in pod.services if not each.is_headless):
             selected.setdefault(service, []).append(pod)
     for service, pods in selected.items():
         if mesh.has_transparent or not mesh.old_image:
@@ -46,26 +49,26 @@ def _leads_away(targets: Sequence[Tree], *names: str) -> bool:
 
 
 def _selector_notes(service: Document, pods: Sequence[MeshPod], mesh: Mesh, targets: Sequence[Tree]) -> Iterator[Note]:
-    """Yield a to do if calls reach other pods than a Service selects, unless its rules' `targets` choose the pods."""
+    """Yield a to do if requests reach other pods than a Service selects, unless the rules' `targets` pick them."""
     first, *others = sorted({pod.names[0] for pod in pods})
     is_partial = len(pods) < sum(1 for pod in mesh.by_name[first] if pod.ports)
     has_subset = any(text_at(each, "ServiceSubset") for each in targets)
     if others and not _leads_away(targets, service.name):
         text = (
-            "the Service selects several services, and calls through the mesh reach only one: give the pods one name "
-            f"in {CHART}connect-service, or write a ServiceSplitter with the Service's name ({MANUAL}#a-canary)"
+            "the Service selects several services, and the mesh routes to only one: give the pods one name in "
+            f"{CHART}connect-service, or write a ServiceSplitter with the Service's name ({_CANARY})"
         )
         yield Note(service.source, "spec.selector", text)
     elif is_partial and not (others or has_subset or _leads_away(targets, service.name, first)):
         text = (
-            f"the Service selects some pods of {first}, and calls through the mesh reach all of them: write a "
-            f"ServiceResolver that has the Service's name and chooses a subset ({MANUAL}#blue-and-green)"
+            f"the Service selects some pods of {first}, and the mesh routes to all of them: write a "
+            f"ServiceResolver that has the Service's name and chooses a subset ({_SUBSETS})"
         )
         yield Note(service.source, "spec.selector", text)
     elif is_partial and not others:
         text = (
             "the rules choose the pods, and the selector does not: check that each subset exists and matches the pods' "
-            f"metadata, and that callers have an intention for the Service's name ({MANUAL}#blue-and-green)"
+            f"metadata, and that callers have an intention for the Service's name ({_SUBSETS})"
         )
         yield Note(service.source, "spec.selector", text, needs_action=False)
 

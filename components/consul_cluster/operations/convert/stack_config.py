@@ -125,9 +125,7 @@ def _unfit(settings: Tree) -> str:
         for key in _UNSUPPORTED.keys() & keys:
             return counterpart(_UNSUPPORTED[key]).advice
     if any(secrets_in(settings)):
-        return (
-            "the value looks like a secret: the stack creates its own tokens and keys; mount others with extraVolumes"
-        )
+        return "the value looks like a secret: the stack has its own tokens and keys; mount others with extraVolumes"
     return ""
 
 
@@ -216,8 +214,5 @@ def problems_with(config: Tree) -> list[Problem]:
     except SettingsError as error:
         return error.problems
     naming = Naming(AGENT, settings.namespace)
-    return [
-        *refused_configs(naming, settings, closed_routes(settings)),
-        *unusable_entries(naming, settings),
-        *unusable_gateways(settings),
-    ]
+    configs = refused_configs(naming, settings, closed_routes(settings))
+    return [*configs, *unusable_entries(naming, settings), *unusable_gateways(settings)]

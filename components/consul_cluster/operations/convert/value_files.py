@@ -26,6 +26,8 @@ _TELLING = """
     server.bootstrapExpect server.connect client.grpc client.join datacenterName gossipKey raftMultiplier localConfig
 """
 
+_IMAGE = re.compile(r"(.*/)?consul(-enterprise)?([:@].*)?")
+
 _CHOOSE = "if the file is for another chart, do not pass it; otherwise"
 _RENDER = "these values of another chart have Consul's annotations: pass the output of helm template instead"
 
@@ -74,15 +76,10 @@ def _own_values(document: Document) -> Iterator[ValueFile | Note]:
         shared = {key: each for key, each in map_at(data, "global").items() if f"global.{key}" in _KNOWN}
         values = merged(data[root], {"global": shared}) if shared else data[root]
         yield ValueFile(document, values, f"{prefix}{root}.")
-        others = [
-            *(data.keys() - {root, "global"}),
-            *(f"global.{key}" for key in map_at(data, "global").keys() - shared),
-        ]
-        for key in sorted(others):
-            annotated = _has_annotations(data.get(key))
-            yield Note(
-                file, key, _RENDER if annotated else "the key belongs to the parent chart: keep it there", annotated
-            )
+        of_parent = (f"global.{key}" for key in map_at(data, "global").keys() - shared)
+        for key in sorted({*data, *of_parent} - {root, "global"}):
+            text = _RENDER if _has_annotations(data.get(key)) else "the key belongs to the parent chart: keep it there"
+            yield Note(file, key, text, needs_action=text == _RENDER)
     elif isinstance(document, ReleaseValues) or _fits_chart(data):
         yield ValueFile(document, data, prefix)
     elif "Kind" in data or text_at(data, "kind") in KINDS:
@@ -101,13 +98,10 @@ def _root(data: Tree) -> str:
     """Return the key below which a parent chart has the values for Consul's; empty if there is none."""
     for key in sorted(data.keys() - _KNOWN, key=lambda key: (key != "consul", key)):
         values = map_at(data, key)
-        sections = {each for each in CHART_SECTIONS if map_at(values, each)}
-        of_hashicorp = sections & {"connectInject", "syncCatalog"} or (
-            "consul" in key.lower() and sections & {"global", "server", "ui"}
-        )
+        telling = {"connectInject", "syncCatalog", *(("global", "server", "ui") if "consul" in key.lower() else ())}
         # An application's values also have the key `consul`, with an address or a switch.
         of_bitnami = key.lower() == "consul" and values.keys() - {"enabled"} and _mostly_known(values)
-        if (of_hashicorp or of_bitnami) and not _has_other_image(values):
+        if (of_bitnami or any(map_at(values, each) for each in telling)) and not _has_other_image(values):
             return key
     return ""
 
@@ -123,16 +117,12 @@ def _fits_chart(data: Tree) -> bool:
 
 def _has_other_image(data: Tree) -> bool:
     image = text_at(data, "image") or text_at(data, "image", "repository")
-    return image not in UNSET and not _is_consul_image(image)
-
-
-def _is_consul_image(image: str) -> bool:
-    return bool(re.fullmatch(r"(.*/)?consul(-enterprise)?([:@].*)?", image))
+    return image not in UNSET and not _IMAGE.fullmatch(image)
 
 
 def _has_telling_key(data: Tree) -> bool:
     images = (text_at(data, "global", "image"), text_at(data, "server", "image"), text_at(data, "image", "repository"))
-    named = text_at(data, "global", "name") == "consul" or any(map(_is_consul_image, images))
+    named = text_at(data, "global", "name") == "consul" or any(map(_IMAGE.fullmatch, images))
     return named or any(at(data, *path.split(".")) is not None for path in _TELLING.split())
 
 
@@ -189,10 +179,8 @@ def overridden(files: Sequence[ValueFile]) -> Iterator[Note]:
     for file in reversed(files):
         for keys, value in leaves(file.values) if not is_whole_chart(file.values) else ():
             if value is not None and at(later, *keys) not in (None, value):
-                if keys in (("global", "datacenter"), ("datacenterName",)):
-                    text = "another file has another datacenter: pass the files of one cluster, or remove this key"
-                    yield Note(file.document.file, ".".join(keys), text)
-                else:
-                    text = "a later file, or a release's own values, override this key"
-                    yield Note(file.document.file, ".".join(keys), text, needs_action=False)
+                is_other = keys in (("global", "datacenter"), ("datacenterName",))
+                other = "another file has another datacenter: pass the files of one cluster, or remove this key"
+                text = other if is_other else "a later file, or a release's own values, override this key"
+                yield Note(file.document.file, ".".join(keys), text, needs_action=is_other)
         later = merged(file.values, later)

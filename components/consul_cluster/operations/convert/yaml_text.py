@@ -30,7 +30,7 @@ _YAML = cast("Any", yaml)
 _Edit = tuple[int, int, str]
 
 
-class TooLargeError(yaml.YAMLError):
+class SizeError(yaml.YAMLError):
     """A document is beyond a limit. The message names the limit, and quotes nothing."""
 
 
@@ -102,7 +102,7 @@ def load_json(text: str) -> Tree:
 
 
 def _check_size(text: str) -> None:
-    """Raise TooLargeError if a document is too deep or too large with its aliases expanded. This builds no value."""
+    """Raise SizeError if a document is too deep or too large with its aliases expanded. This builds no value."""
     most_characters, characters = min(_MOST_GROWTH * len(text), 2 * MOST_BYTES), 0
     # The characters and the levels of each anchor.
     anchors: dict[str | None, tuple[int, int]] = {}
@@ -127,10 +127,10 @@ def _check_size(text: str) -> None:
             anchors[anchor] = (characters - start, levels)
         parents[-1][2] = max(parents[-1][2], levels)
         if len(parents) - 1 + levels > _MOST_LEVELS:
-            raise TooLargeError(f"the document has more than {_MOST_LEVELS} levels: remove its deepest part")
+            raise SizeError(f"the document has more than {_MOST_LEVELS} levels: remove its deepest part")
         if characters > most_characters:
             limits = f"{_MOST_GROWTH} times as large, or larger than {2 * MOST_BYTES >> 20} MiB"
-            raise TooLargeError(f"its aliases make the document more than {limits}: use fewer of them")
+            raise SizeError(f"its aliases make the document more than {limits}: use fewer of them")
 
 
 def _copied(value: Any) -> Any:

@@ -8,6 +8,8 @@ from tests.support.conversions import Converted, pod, resource, service
 
 PLAIN = "global: {acls: {manageSystemACLs: true}}\nconnectInject: {transparentProxy: {defaultEnabled: false}}"
 WEB = {"name": "web"}
+CONFIG_MAP = {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "conf"}, "data": {"a": "http://web/a"}}
+FROM_CONFIG_MAP = {"envFrom": [{"configMapRef": {"name": "conf"}}]}
 LABELS = {"matchLabels": {"app": "web"}}
 
 
@@ -82,18 +84,25 @@ def test_the_route_of_another_gateway_is_a_to_do() -> None:
 
 
 @pytest.mark.parametrize(
-    "caller",
+    ("caller", "place"),
     [
-        pod("b", {"env": [{"name": "URL", "value": "http://web.shop.svc/a"}]}),
-        pod("b", {"env": [{"name": "WEB_HOST", "value": "web"}]}, connect_inject="false"),
-        {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "b"}, "data": {"a": "proxy_pass http://web;"}},
+        (pod("b", {"env": [{"name": "URL", "value": "http://web.shop.svc/a"}]}), "Pod/b: URL"),
+        (pod("b", {"env": [{"name": "WEB_HOST", "value": "web"}]}, connect_inject="false"), "Pod/b: WEB_HOST"),
+        (pod("b", FROM_CONFIG_MAP), "ConfigMap/conf: data.a"),
     ],
 )
-def test_a_caller_that_bypasses_envoy_is_a_to_do(caller: dict[str, Any]) -> None:
-    assert "connections to the Service web reach a closed port" in Converted(PLAIN, pod(), service(), caller).to_do
-    assert Converted(PLAIN, opened(), service(), caller).to_do == ""
+def test_a_caller_that_bypasses_envoy_is_a_to_do(caller: dict[str, Any], place: str) -> None:
+    to_do = Converted(PLAIN, pod(), service(), CONFIG_MAP, caller).to_do
+    assert ("b connects to a closed port of the Service web" in to_do, place in to_do) == (True, True)
+    assert Converted(PLAIN, opened(), service(), CONFIG_MAP, caller).to_do == ""
     # The chart's transparent proxy refuses this caller too.
-    assert Converted(PLAIN, pod(transparent_proxy="true"), service(), caller).to_do == ""
+    assert Converted(PLAIN, pod(transparent_proxy="true"), service(), CONFIG_MAP, caller).to_do == ""
+
+
+def test_the_config_map_of_a_transparent_caller_is_no_to_do() -> None:
+    assert (
+        Converted(PLAIN, pod(), service(), CONFIG_MAP, pod("b", FROM_CONFIG_MAP, transparent_proxy="true")).to_do == ""
+    )
 
 
 def test_a_service_that_the_chart_ignores_is_closed_too() -> None:

@@ -1,10 +1,16 @@
 """A gateway is printed only with everything that restricts its callers."""
 
+import re
 from typing import Any
 
 import pytest
+import yaml
 
+from consul_cluster.addons.config_entries.stack_entries import stack_entries
+from consul_cluster.all_settings import Settings
+from consul_cluster.operations.convert.stack_config import problems_with
 from tests.support.conversions import Converted, pod, resource, service
+from tests.support.stack import PROJECT_DIR
 
 ACLS = "global: {acls: {manageSystemACLs: true}}"
 SHOP = [ACLS, pod(), service(), resource("ProxyDefaults", "global", config={"protocol": "http"})]
@@ -119,7 +125,7 @@ def test_the_to_do_for_an_ingress_gateway_names_its_guards(listed: str, others: 
     ingress = resource("IngressGateway", "door", listeners=[{"port": 80, "services": [{"name": listed}]}])
     (note,) = (note for note in Converted(*SHOP, ingress, *others).notes if "door_gateway" in note.text)
     assert (note.source.endswith("ServiceIntentions/a"), note.needs_action) == (True, True)
-    assert "write the rule in configEntries" in note.text
+    assert "move the rule to configEntries" in note.text
     assert "door_gateway" not in Converted(*SHOP, ingress, intentions("*", {"name": "*", "action": "allow"})).to_do
 
 
@@ -127,5 +133,15 @@ def test_a_route_that_is_left_out_names_its_guards_too() -> None:
     guard = intentions("web", {"name": "door", "permissions": ONLY_GET})
     exact = OPEN | {"matches": [{"path": {"type": "Exact", "value": "/a"}}]}
     left_out = resource("HTTPRoute", "web", parentRefs=[{"name": "door"}], rules=[exact])
-    assert "write the rule in configEntries" in Converted(*SHOP, gateway(), left_out, guard).to_do
+    assert "move the rule to configEntries" in Converted(*SHOP, gateway(), left_out, guard).to_do
     assert Converted(*SHOP, gateway(), route(), guard).to_do == ""
+
+
+def test_the_manuals_settings_for_an_ingress_gateway_keep_its_denied_path() -> None:
+    (block,) = re.findall(r"```yaml\n(.*?)```", (PROJECT_DIR / "docs/how-to/convert.md").read_text(), re.DOTALL)
+    config = Converted(ACLS, pod()).config | {
+        key.partition(":")[2]: each for key, each in yaml.safe_load(block).items()
+    }
+    assert problems_with(config) == []
+    (entry,) = (each for each in stack_entries(Settings(**config)) if each["Kind"] == "service-intentions")
+    assert [(each["Name"], each["Permissions"][0]["Action"]) for each in entry["Sources"]] == [("door_gateway", "deny")]

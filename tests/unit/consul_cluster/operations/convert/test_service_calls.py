@@ -34,9 +34,9 @@ def test_a_service_for_some_pods_needs_a_resolver() -> None:
     files = [ACLS, version("blue"), version("green"), service()]
     assert Converted(*files).to_do == ""
     files.append(service_with("preview", selector={"color": "green"}))
-    assert "reach all of them" in Converted(*files).to_do
+    assert "routes to all of them" in Converted(*files).to_do
     for spec in ({"connectTimeout": "5s"}, {"redirect": {"service": "web"}}):
-        assert "reach all of them" in Converted(*files, resource("ServiceResolver", "preview", **spec)).to_do
+        assert "routes to all of them" in Converted(*files, resource("ServiceResolver", "preview", **spec)).to_do
     redirect = resource("ServiceResolver", "preview", redirect={"service": "web", "serviceSubset": "green"})
     subsets = resource("ServiceResolver", "web", subsets={"green": {"filter": "Service.Meta.color == green"}})
     assert Converted(*files, redirect, subsets).to_do == ""
@@ -46,7 +46,9 @@ def test_a_service_for_some_pods_needs_a_resolver() -> None:
 def test_only_a_route_for_all_requests_replaces_a_selector(path: str, is_cleared: bool) -> None:
     route = {"match": {"http": {"pathPrefix": path}}, "destination": {"service": "stable"}}
     files = [ACLS, version("blue", "stable"), version("green", "canary"), service()]
-    assert ("reach only one" in Converted(*files, resource("ServiceRouter", "web", routes=[route])).to_do) != is_cleared
+    assert (
+        "routes to only one" in Converted(*files, resource("ServiceRouter", "web", routes=[route])).to_do
+    ) != is_cleared
 
 
 def test_a_resolver_for_a_name_that_the_service_loses_is_a_to_do() -> None:
@@ -59,7 +61,7 @@ def test_a_resolver_for_a_name_that_the_service_loses_is_a_to_do() -> None:
 
 def test_a_service_for_several_services_needs_a_splitter() -> None:
     files = [ACLS, version("blue", "stable"), version("green", "canary"), service()]
-    assert "reach only one" in Converted(*files).to_do
+    assert "routes to only one" in Converted(*files).to_do
     splitter = resource("ServiceSplitter", "web", splits=[{"weight": 100, "service": "stable"}])
     assert Converted(*files, splitter, resource("ProxyDefaults", "global", config={"protocol": "http"})).to_do == ""
 
