@@ -43,7 +43,7 @@ def test_the_image_that_redirects_has_only_nft(consul, books):
 
 
 def test_only_a_pod_with_an_intention_reaches_the_service(stack, books):
-    assert "Envoy sends calls for the cluster IP" in explain_front(stack, books, "back")
+    assert "Envoy sends connections for the cluster IP" in explain_front(stack, books, "back")
     with running(books, account("thief"), application("thief", IDLE, mesh="transparent")):
         assert call(books, "thief", "back:9080").startswith(("curl: (28)", "curl: (52)", "curl: (56)"))
         assert "no intention allows thief" in explained(stack, "books/thief", "back", check=False)

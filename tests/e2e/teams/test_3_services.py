@@ -82,7 +82,7 @@ def test_blue_and_green(stack, books):
             wait_for_pods(books, "blue")
             wait_for_pods(books, "green", host="api-preview")
             wait_for_event(books, "Normal", "Transparent traffic follows")
-            assert "leads to api-preview" in explained(stack, "books/shopper", "api-preview:80")
+            assert "routes to api-preview" in explained(stack, "books/shopper", "api-preview:80")
             apply(books, rules("colors", live | {"DefaultSubset": "green"}, preview))
             assert answers(books, count=200).keys() <= {"blue", "green"}
             wait_for_pods(books, "green")
@@ -111,7 +111,7 @@ def test_an_open_port_needs_a_service_of_its_own(stack, books):
     with running(books, two, named("api", ports=ports), named("admin", ports=ports[1:])):
         wait_for_event(books, "Warning", "Move the port 9090 to a Service of its own")
         assert "reach the pods' port 8080, not 9090" in failure(stack, "books/shopper", "api:9090")
-        assert "leads to api" in explained(stack, "books/shopper", "api:80")
+        assert "routes to api" in explained(stack, "books/shopper", "api:80")
         assert call(books, "shopper", "admin:9090") == "admin\n"
         assert "open ports [9090]" in explained(stack, "books/shopper", "admin:9090")
         assert "the pods' addresses" in failure(stack, "books/shopper", "api.service.consul:8080")

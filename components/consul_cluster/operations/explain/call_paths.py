@@ -27,20 +27,20 @@ def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     """Return the text and the remedy of the step that judges whether a transparent proxy recognizes an upstream."""
     name = upstream.name
     if name == facts.service:
-        remedy = f"Add {name}:PORT to the annotation {MESH}, and call 127.0.0.1:PORT"
-        return "a transparent proxy does not lead to the pod's own service", remedy
+        remedy = f"Add {name}:PORT to the annotation {MESH}, and connect to 127.0.0.1:PORT"
+        return "a transparent proxy does not route to the pod's own service", remedy
     if facts.route and facts.route.is_virtual:
-        return f"Envoy sends calls for the virtual IP to {name}", ""
+        return f"Envoy sends connections for the virtual IP to {name}", ""
     if not upstream.cluster_ips and not upstream.proxies and [each["Service"] for each in upstream.targets] == [name]:
         remedy = f"Check the name: it is that of the pods' ServiceAccount. Run this command for a pod of {name}"
         return f"{name} has no healthy instance in the mesh", remedy
     if not upstream.cluster_ips:
-        return f"no Service with a cluster IP leads to {name}", (
+        return f"no Service with a cluster IP routes to {name}", (
             "Create a Service that selects only its pods, "
             f"with their port in the mesh. For a headless Service, use {UPSTREAMS}: "
             "docs/how-to/addons/transparent-proxy.md"
         )
-    return f"Envoy sends calls for the cluster IP {', '.join(upstream.cluster_ips)} to {name}", ""
+    return f"Envoy sends connections for the cluster IP {', '.join(upstream.cluster_ips)} to {name}", ""
 
 
 def ports_step(facts: Facts, upstream: Upstream) -> tuple[str, str] | None:

@@ -295,7 +295,7 @@ def _declared(facts: Facts, upstream: Upstream) -> tuple[str, str]:
     if not address and is_transparent(facts.pod):
         return transparent_step(facts, upstream)
     if facts.route:
-        return f"the pod lists {upstream.name}, so its transparent proxy does not lead there", f"Call {address}"
+        return f"the pod lists {upstream.name}, so its transparent proxy does not route there", f"Connect to {address}"
     if not address:
         return f"{upstream.name} is not in the annotation {UPSTREAMS} or {MESH}", _add_upstream(facts, upstream)
     aliases = {name for each in facts.pod["spec"].get("hostAliases", ()) for name in each["hostnames"]}

@@ -71,7 +71,7 @@ def host_route(state: MeshState, namespace: str, host: str, port: int | None) ->
     aliases: set[Name] = set()
     while (name := _service_name(state, namespace, host)) and state.services[name].external_name:
         if name in aliases:
-            return Route("", f"the ExternalName Service {name.name} leads to itself", "Correct its externalName")
+            return Route("", f"the ExternalName Service {name.name} points to itself", "Correct its externalName")
         aliases.add(name)
         host = state.services[name].external_name.removesuffix(".")
     if name:
@@ -85,7 +85,7 @@ def host_route(state: MeshState, namespace: str, host: str, port: int | None) ->
         return _best_route(state, host)._replace(port=port)
     if (found := _SERVICE_NAME.fullmatch(host)) and any(each.namespace == found[2] for each in state.services):
         return Route("", f"there is no Service {found[2]}/{found[1]}", f"List them: kubectl -n {found[2]} get services")
-    return Route("", f"{host} is no Service and no pod of the mesh, so calls pass Envoy unchanged")
+    return Route("", f"{host} is no Service and no pod of the mesh, so connections pass Envoy unchanged")
 
 
 def _best_route(state: MeshState, service: str) -> Route:
@@ -116,7 +116,7 @@ def service_route(state: MeshState, name: Name, port: int | None = None, host: s
     service, found, endpoints = state.services[name], destinations(state), state.endpoints_of[name]
     keys = [key for key, number in service.ports.items() if port in (None, number)]
     if port and not keys and service.cluster_ips:
-        remedy = f"Call one of its ports: {[*service.ports.values()]}"
+        remedy = f"Connect to one of its ports: {[*service.ports.values()]}"
         return Route("", f"{_title(name)} has no TCP port {port}", remedy)
     own = [each for each in differences(state, found).get(name, ()) if port is None or each.port in (None, port)]
     if is_external := host in service.external_ips:
@@ -133,14 +133,14 @@ def service_route(state: MeshState, name: Name, port: int | None = None, host: s
     if own:
         return _route("", _title(name), own)
     if any(each.ready for each in endpoints):
-        return Route("", f"{_title(name)} leads to no pod of the mesh, so calls pass Envoy unchanged")
+        return Route("", f"{_title(name)} routes to no pod of the mesh, so connections pass Envoy unchanged")
     return Route("", f"{_title(name)} has no ready endpoint", "Check its selector, and make a pod ready")
 
 
 def _direct(state: MeshState, proxy: Proxy, title: str, ports: Sequence[int], failure: Sequence[Difference]) -> Route:
     """Return the route of a call that passes Envoy unchanged, and reaches a pod of the mesh at these ports."""
     if {*ports} <= state.open_ports_of[proxy.key]:
-        return Route(proxy.service, f"{title} leads to the open ports {[*ports]}, without mutual TLS", is_direct=True)
+        return Route(proxy.service, f"{title} routes to the open ports {[*ports]}, without mutual TLS", is_direct=True)
     return _route(proxy.service, title, failure)._replace(is_direct=True)
 
 
@@ -150,6 +150,6 @@ def _title(name: Name) -> str:
 
 def _route(service: str, title: str, own: Sequence[Difference]) -> Route:
     if not own:
-        return Route(service, f"{title} leads to {service}")
+        return Route(service, f"{title} routes to {service}")
     remedies = dict.fromkeys(each.remedy for each in own)
     return Route(service, f"{title}: {'. '.join(each.text for each in own)}", f"{'. '.join(remedies)}: {MANUAL}")

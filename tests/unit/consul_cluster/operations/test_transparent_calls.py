@@ -33,7 +33,7 @@ STATE, OPEN = (
 @pytest.mark.parametrize(
     ("host", "port", "destination", "fails", "text"),
     [
-        *((host, 80, "back", False, "shop/api leads to back") for host in ("api", "api.shop", "10.0.0.1", "alias")),
+        *((host, 80, "back", False, "shop/api routes to back") for host in ("api", "api.shop", "10.0.0.1", "alias")),
         ("api", 90, "back", True, "reach the pods' port 8080, not 9090"),
         ("api", None, "back", True, "reach the pods' port 8080, not 9090"),
         ("api", 8080, "", True, "has no TCP port 8080"),
@@ -45,7 +45,7 @@ STATE, OPEN = (
         ("legacy", 80, "", False, "unchanged"),
         ("far", 80, "", False, "db.example.com is no Service"),
         ("empty", 80, "", True, "no ready endpoint"),
-        ("circle", 80, "", True, "leads to itself"),
+        ("circle", 80, "", True, "points to itself"),
     ],
 )
 def test_the_route_of_a_call(host, port, destination, fails, text):
