@@ -29,7 +29,7 @@ CONFIG = {
     "service": {"name": "legacy", "port": 8080, "connect": {"sidecar_service": {"proxy": {"upstreams": [UPSTREAM]}}}},
 }
 
-# The agent and the service. Each Envoy starts when its configuration is there.
+# The agent and the service. Kubernetes restarts each Envoy until its configuration is there.
 OLD = """
 cd /work
 echo "$CONFIG" >agent.json
@@ -43,9 +43,7 @@ until consul connect envoy -bootstrap -gateway mesh -register -address "$(hostna
 mv next gateway.json
 wait
 """
-ENVOY = (
-    "until [ -e /work/$0.json ]; do sleep 1; done; exec envoy --disable-hot-restart --concurrency 1 -c /work/$0.json"
-)
+ENVOY = ("envoy", "--disable-hot-restart", "--concurrency", "1", "--config-path")
 
 
 @pytest.fixture(scope="module")
@@ -55,7 +53,7 @@ def old(cluster):
     made = pod("old", ["sh", "-c", OLD], env=variables, volumes={"/work": {"emptyDir": {}}})
     (main,) = made["spec"]["containers"]
     for name in ("sidecar", "gateway"):
-        envoy = {"name": name, "image": toolchain.ENVOY_IMAGE, "command": ["sh", "-c", ENVOY, name]}
+        envoy = {"name": name, "image": toolchain.ENVOY_IMAGE, "command": [*ENVOY, f"/work/{name}.json"]}
         made["spec"]["containers"].append(main | envoy)
     with running(old, made):
         wait_for("the old cluster", lambda: old.run("old", "ls", "/work/gateway.json"))
