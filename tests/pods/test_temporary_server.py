@@ -25,12 +25,16 @@ def save_snapshot(folder, **connect):
     return folder
 
 
-@pytest.fixture(scope="module")
-def with_vault(tmp_path_factory):
-    """Return such a folder. Consul stores the configuration before it finds that no Vault listens."""
+def vault_ca():
+    """Return the stanza `connect` for Vault. Consul stores it before it finds that no Vault listens."""
     vault = {"address": f"http://127.0.0.1:{free_ports(1)[0]}", "token": VAULT_TOKEN}
     paths = {"root_pki_path": "root", "intermediate_pki_path": "intermediate"}
-    return save_snapshot(tmp_path_factory.mktemp("vault"), ca_provider="vault", ca_config=vault | paths)
+    return {"ca_provider": "vault", "ca_config": vault | paths}
+
+
+@pytest.fixture(scope="module")
+def with_vault(tmp_path_factory):
+    return save_snapshot(tmp_path_factory.mktemp("vault"), **vault_ca())
 
 
 def run(folder, script, *wrapper):
@@ -40,13 +44,24 @@ def run(folder, script, *wrapper):
     return said
 
 
-def registrations(folder):
-    return registrations_in(SimpleNamespace(run=lambda script: run(folder, script)))
+def registrations(folder, running=None):
+    return registrations_in(SimpleNamespace(run=lambda script: run(folder, script)), running)
 
 
 def test_a_snapshot_with_vault_is_refused(with_vault):
     with pytest.raises(OperationError, match=r"nothing was changed\. Its CA provider is vault.*restore --prefix"):
         registrations(with_vault)
+
+
+def test_only_a_cluster_that_uses_vault_itself_accepts_it(with_vault, tmp_path):
+    def server(agent):
+        wait_for("configuration of the CA", lambda: agent.api.get("connect/ca/configuration").is_success)
+        return SimpleNamespace(call=lambda path: agent.api.get(path).json())
+
+    with dev_agent(tmp_path / "plain") as plain, pytest.raises(OperationError, match="Its CA provider is vault"):
+        registrations(with_vault, server(plain))
+    with dev_agent(tmp_path / "vault", connect=vault_ca()) as same:
+        assert registrations(with_vault, server(same))
 
 
 def test_a_snapshot_with_the_built_in_ca_is_accepted(tmp_path):

@@ -60,19 +60,23 @@ def temporary_server(server: Server, file: Path) -> Generator[Server]:
         yield temporary
 
 
-def registrations_in(temporary: Server) -> list[Registration]:
+def registrations_in(temporary: Server, running: Server | None = None) -> list[Registration]:
     """Return the nodes, services and checks in the snapshot that a temporary server has restored.
 
-    Call this before a restore of all data. Raises OperationError if the snapshot's CA is not Consul's built-in one.
+    Call this before a restore of all data. Raises OperationError if the snapshot's CA provider is neither Consul's
+    built-in one nor that of the `running` cluster.
     """
     records = [json.loads(line) for line in temporary.run(_DECODE).splitlines()]
     for provider in (record["Data"]["Provider"] for record in records if record["Type"] == "ConnectCAConfig"):
-        if provider not in ("consul", ""):
+        is_own = provider in ("consul", "") or (
+            running and running.call("connect/ca/configuration")["Provider"] == provider
+        )
+        if not is_own:
             raise OperationError(
                 f"The snapshot cannot be restored; nothing was changed. Its CA provider is {provider}; allowed: "
                 "consul. This cluster has no access to that CA, so its clients and proxies would get no "
-                "certificates. Switch the old cluster to the built-in CA with consul connect ca set-config, and save a "
-                "new snapshot. Or restore only keys, with consul-cluster restore --prefix: "
+                "certificates. If the old cluster runs, switch it to the built-in CA with consul connect ca "
+                "set-config, and save a new snapshot. Or restore only keys, with consul-cluster restore --prefix: "
                 "docs/how-to/migration.md, If the snapshot cannot be restored"
             )
     return [record["Data"] for record in records if record["Type"] == "Register"]
