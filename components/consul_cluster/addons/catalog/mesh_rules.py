@@ -34,7 +34,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
 # Each upstream is compared with each other, and Kubernetes limits the cost of an expression.
-_MOST_UPSTREAMS = 50
+MOST_UPSTREAMS = 50
 
 # As in the settings, memory needs a unit unless it is a megabyte or more.
 _CPU = r"[0-9]{1,2}|[0-9]{0,2}\.[0-9]{1,3}|[0-9]{1,5}m"
@@ -182,10 +182,10 @@ def _local_upstream_errors(naming: Naming) -> Iterator[Part]:
         "mesh",
         f"""
         !variables.meshed || variables.mesh.trim().lowerAscii() == 'true'
-        || (variables.transparent || size(variables.localItems) > 0) && size(variables.localItems) <= {_MOST_UPSTREAMS}
+        || (variables.transparent || size(variables.localItems) > 0) && size(variables.localItems) <= {MOST_UPSTREAMS}
           && variables.localFormed && variables.localPortsFree
         """,
-        f"true, false, {TRANSPARENT}, or at most {_MOST_UPSTREAMS} services that the pod connects to, each with its "
+        f"true, false, {TRANSPARENT}, or at most {MOST_UPSTREAMS} services that the pod connects to, each with its "
         f"own port at 127.0.0.1, such as db:5432, cache:6379. A port is from 1024 to 65535, and is not {MESH_PORT}, "
         f"{STATUS_PORT} or that of {PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
@@ -218,12 +218,12 @@ def _named_upstream_errors(naming: Naming) -> Iterator[Part]:
         "upstreams",
         f"""
         size(variables.namedUpstreams) == size(variables.upstreamItems)
-        && size(variables.namedUpstreams) + size(variables.localUpstreams) <= {_MOST_UPSTREAMS}
+        && size(variables.namedUpstreams) + size(variables.localUpstreams) <= {MOST_UPSTREAMS}
         && variables.namedUsable && variables.namedDistinct
         """,
         "the names and ports that the application connects to, such as db:5432, api:80, cart.billing:80: SERVICE:PORT "
         f"or SERVICE.NAMESPACE:PORT. A service is here or in {MESH}, with one name, and once for each of its ports; "
-        f"at most {_MOST_UPSTREAMS} in all. "
+        f"at most {MOST_UPSTREAMS} in all. "
         f"A port is not {MESH_PORT} or {STATUS_PORT}. A service is not {AGENT}, {naming.login} or NAME-sidecar-proxy",
     )
     yield variable(

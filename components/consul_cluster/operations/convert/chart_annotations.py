@@ -7,6 +7,7 @@ from functools import cache
 
 from consul_cluster.addons.catalog.annotation_rules import ENVOY_RESOURCES, MESH, PORT, TRANSPARENT
 from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.addons.catalog.mesh_rules import MOST_UPSTREAMS
 from consul_cluster.addons.mesh.names import STATUS_PORT
 from consul_cluster.addons.syncs.program.services.annotations import is_name, meta_pair
 from consul_cluster.all_settings import Settings
@@ -24,9 +25,6 @@ from consul_cluster.settings.quantities import quantity
 
 Annotation = tuple[str, str]
 """A name without its prefix, and a value."""
-
-# The limit of the admission policy, in addons/catalog/mesh_rules.py.
-_MOST_UPSTREAMS = 50
 
 SERVICE_NAME = re.compile(f"(?!(default|{Naming(AGENT, AGENT).reserved_services})$){LABEL}")
 """The names that a service in the mesh can have."""
@@ -52,7 +50,7 @@ _TO_DOS = {
         f"metrics are not merged: scrape Envoy at port {STATUS_PORT}, and the application"
     ),
     "connect-(inject-mount-volume|service-default-port)|consul-(envoy-proxy-concurrency|namespace|sidecar-.*)|mesh-.*"
-    "|envoy-extra-args|service-weight|dual-stack|gateway-.*|use-proxy-health-check": (
+    "|envoy-extra-args|service-weight|dual-stack|gateway-.*|use-proxy-health-check|proxy-config-map": (
         "no annotation corresponds to it: do without it, or look for another way in docs/how-to/addons/mesh.md"
     ),
 }
@@ -212,8 +210,8 @@ def _upstreams(pod: MeshPod, mesh: Mesh, datacenter: str) -> Iterator[Annotation
         # With two ports, the annotation would name two ports of the service.
         if name not in several and any(each.startswith(f"{name}:") for each in by_port.values()):
             yield Note(source, key, f"{name} is there twice: connect to it at the first port")
-        elif len(by_port) == _MOST_UPSTREAMS:
-            yield Note(source, name, f"a pod has at most {_MOST_UPSTREAMS} upstreams: use a transparent proxy")
+        elif len(by_port) == MOST_UPSTREAMS:
+            yield Note(source, name, f"a pod has at most {MOST_UPSTREAMS} upstreams: use a transparent proxy")
         elif not SERVICE_NAME.fullmatch(name):
             yield Note(source, key, f"no service in the mesh can have the name {name}: remove this upstream")
         elif 1024 <= int(port) < 2**16 and port not in (*by_port, *pod.ports, *pod.envoy_ports):

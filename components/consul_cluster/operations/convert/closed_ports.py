@@ -10,7 +10,7 @@ from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.inventory import Inventory, pod_of
 from consul_cluster.operations.convert.leftovers import hosts_in
 from consul_cluster.operations.convert.outcomes import Note
-from consul_cluster.operations.convert.trees import flag_at, leaves, list_at, map_at, text_at
+from consul_cluster.operations.convert.trees import Tree, flag_at, leaves, list_at, map_at, text_at
 
 # Where an Ingress, a route of OpenShift, the Gateway API, Traefik, Contour or Istio, or a webhook names its Service.
 _BACKEND = re.compile(r"\.((service|to|(backendRefs|\w*Backends|services)\.\d+)\.name|serviceName|destination\.host)$")
@@ -114,8 +114,14 @@ def _of_monitor(monitor: Document, mesh: Mesh, closed: _Closed) -> Iterator[Note
     for target in (pod.document for pod in pods) if of_pods else filter(None, services):
         labels = map_at(pod_of(target.data) or target.data, "metadata", "labels")
         is_near = target.namespace in namespaces or flag_at(spec, "namespaceSelector", "any")
-        if is_near and map_at(spec, "selector", "matchLabels").items() <= labels.items():
+        meets = all(_holds(rule, labels) for rule in list_at(spec, "selector", "matchExpressions"))
+        if is_near and meets and map_at(spec, "selector", "matchLabels").items() <= labels.items():
             yield Note(monitor.source, f"{target.kind}/{target.name}", _SCRAPED)
+
+
+def _holds(rule: Tree, labels: Tree) -> bool:
+    key, operator = text_at(rule, "key"), text_at(rule, "operator")
+    return (key in labels and labels[key] in (list_at(rule, "values") or [labels[key]])) == ("Not" not in operator)
 
 
 def _of_caller(caller: Document, inventory: Inventory, plain: Collection[tuple[str, str]]) -> Iterator[Note]:

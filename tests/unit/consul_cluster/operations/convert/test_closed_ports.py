@@ -67,6 +67,11 @@ def test_an_object_that_needs_a_closed_port_is_a_to_do(way: dict[str, Any], tran
         made("Ingress", defaultBackend={"service": {"name": "shop"}}),
         made("ServiceMonitor", "edge", selector=LABELS, endpoints=[{"port": "http"}]),
         made("PodMonitor", selector={"matchLabels": {"app": "db"}}, podMetricsEndpoints=[{"port": "admin"}]),
+        made(
+            "PodMonitor",
+            selector={"matchExpressions": [{"key": "app", "operator": "In", "values": ["db"]}]},
+            podMetricsEndpoints=[{"port": "admin"}],
+        ),
         made("PodMonitor", selector=LABELS, podMetricsEndpoints=[{"portNumber": 20001}]),
         pod("b", connect_service_upstreams="web:2000"),
         pod("b", {"args": ["http://web"]}, transparent_proxy="true"),

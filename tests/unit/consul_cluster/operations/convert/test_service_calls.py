@@ -201,7 +201,7 @@ def test_a_redirected_upstream_needs_the_intention_of_its_target() -> None:
 
 
 def test_a_pod_gets_no_more_upstreams_than_kubernetes_admits() -> None:
-    most = vars(mesh_rules)["_MOST_UPSTREAMS"]
+    most = mesh_rules.MOST_UPSTREAMS
     result = Converted(ACLS, pod(connect_service_upstreams=",".join(f"s{n}:{2000 + n}" for n in range(most + 1))))
     assert (result.annotations()["mesh"].count(":"), f"at most {most} upstreams" in result.to_do) == (most, True)
 
