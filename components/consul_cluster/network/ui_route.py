@@ -22,7 +22,7 @@ def create_ui_route(cluster: Cluster, authority: Authority, opts: pulumi.Resourc
     if settings.production:
         raise ValueError("the UI's HTTPRoute is not for production: use kubectl port-forward")
     # During a rotation it has both CAs. A changed ConfigMap gets a new name, so the policy never lacks one.
-    ca = create_config_map(f"{name}-ca", cluster, {"ca.crt": authority.certificates}, opts)
+    ca = create_config_map(f"{name}-ca", cluster, {"ca.crt": authority.chains}, opts)
     verified = {
         "targetRefs": [{"group": "", "kind": "Service", "name": name}],
         "validation": {

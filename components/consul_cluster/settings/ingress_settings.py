@@ -13,6 +13,8 @@ from consul_cluster.settings.value_types import Annotations, Host, OptionalLabel
 # The annotation that ingressClass has replaced: https://kubernetes.io/docs/concepts/services-networking/ingress/#deprecated-annotation
 _CLASS = "kubernetes.io/ingress.class"
 
+_OF_INGRESS_ONLY = ("ingress_class", "ingress_annotations", "ingress_tls_secret", "ingress_await")
+
 # The last label of a host name is not a number (RFC 1123, section 2.1), so this refuses IP addresses.
 OptionalHost = Annotated[
     Host, matching(f"({SUBDOMAIN})?", "a DNS name", 253), only(lambda text: not text.rpartition(".")[2].isdigit())
@@ -146,10 +148,10 @@ class IngressSettings(Topic):
             yield Conflict(["ui_gateway"], "production must not expose the web UI: use kubectl port-forward")
         elif self.ui_gateway and not self.ingress_enabled:
             yield Conflict(["ui_gateway"], "the web UI is not exposed: set ingressEnabled to true, or remove uiGateway")
-        elif self.ui_gateway and self.ingress_tls_secret:
-            yield Conflict(
-                ["ingress_tls_secret"], "with uiGateway, the Gateway's listener has the certificate: remove it"
-            )
+        elif self.ui_gateway:
+            # Annotations may hold a login or a list of allowed addresses, which the route would silently lack.
+            reason = "only an Ingress uses it, and uiGateway replaces the Ingress: remove it, and configure the Gateway"
+            yield from (Conflict([name], reason) for name in _OF_INGRESS_ONLY if getattr(self, name))
         # Kubernetes refuses an Ingress with two classes.
         if self.ingress_class and self.ingress_annotations.get(_CLASS, self.ingress_class) != self.ingress_class:
             reason = f"ingressClass is {self.ingress_class}: remove the annotation"

@@ -35,6 +35,12 @@ INGRESS = {"ingressEnabled": "true"}
             '"own"',
             id="a certificate that a Gateway would not use",
         ),
+        pytest.param(
+            INGRESS | {"ingressHost": "a.example", "uiGateway": "edge/public"},
+            "ingressAnnotations",
+            '{"haproxy.org/allow-list": "10.0.0.0/8"}',
+            id="a guard that a Gateway would not have",
+        ),
     ],
 )
 def test_an_invalid_setting_is_one_error(others: dict[str, str], key: str, value: str) -> None:
