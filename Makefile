@@ -23,7 +23,7 @@ INSTALLED_FOR_TESTS := .venv/installed-for-tests
 PINNED := --no-deps --require-hashes
 # How often `make soak` causes each fault.
 RUNS ?= 3
-# JOBS is how many areas of tests run at a time: by default, one for each core.
+# JOBS is how many areas of tests run at a time: two by default.
 RUN_AREAS = $(VENV)/python -m tests.support.runner --jobs="$(JOBS)"
 # Without AGAIN=1, the areas that have passed with the same files are skipped.
 RESUME_AREAS = $(RUN_AREAS) $(if $(filter-out 0,$(AGAIN)),--again)
@@ -81,8 +81,9 @@ soak: tools checkers ## Run the deep tests, and time faults (RUNS times, 3) unde
 ifdef HOURS
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
 else
-	@$(RESUME_AREAS) deep
-	@$(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e
+	@# The faults are timed even if a deep area fails, but not after Ctrl-C.
+	@deep=0; $(RESUME_AREAS) deep || deep=$$?; \
+		[ $$deep = 130 ] || $(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e; exit $$deep
 endif
 
 .PHONY: programs

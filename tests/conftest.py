@@ -12,9 +12,7 @@ def pytest_addoption(parser):
 
 
 def pytest_configure(config):
-    config.addinivalue_line(
-        "markers", "area(name): the test's area in tests/areas.toml; by default that of its file"
-    )
+    config.addinivalue_line("markers", "area(name): the test's area in tests/areas.toml; by default that of its file")
     for depth, about in DEPTHS.items():
         config.addinivalue_line("markers", f"{depth}: {about}")
 

@@ -84,6 +84,11 @@ def test_a_second_run_repeats_only_what_has_failed_or_changed(project):
     assert run(project)[:2] == (0, ["a", "b"])
 
 
+def test_outside_a_checkout_every_area_runs(project):
+    shutil.rmtree(project / ".git")
+    assert [run(project)[:2] for _ in range(2)] == [(0, ["a", "b"])] * 2
+
+
 def test_after_ctrl_c_the_summary_names_what_has_not_run_and_the_next_run_goes_on(project):
     (project / ".state/b-waits").touch()
     runner = started(project, "--jobs=1")

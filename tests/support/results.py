@@ -7,6 +7,7 @@ import subprocess
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass
 from pathlib import Path
+from uuid import uuid4
 from xml.etree import ElementTree
 
 # These variables change which tests run, or which Consul they test.
@@ -31,7 +32,10 @@ class Result:
 def fingerprint(project: Path) -> str:
     """Return a hash of the files that Git does not ignore, and of the variables that change a run."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
-    listed = subprocess.run(command, cwd=project, capture_output=True, text=True, check=True).stdout
+    try:
+        listed = subprocess.run(command, cwd=project, capture_output=True, text=True, check=True).stdout
+    except (OSError, subprocess.CalledProcessError):
+        return str(uuid4())  # outside a Git checkout, no result is reused
     files = [name for name in sorted(listed.split("\0")) if (project / name).is_file()]
     hashes = {name: hashlib.sha256((project / name).read_bytes()).hexdigest() for name in files}
     return hashlib.sha256(json.dumps([hashes, [os.environ.get(name, "") for name in _VARIABLES]]).encode()).hexdigest()

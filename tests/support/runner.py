@@ -1,7 +1,6 @@
 """Run areas of tests/areas.toml side by side, and skip those that have passed: docs/reference/testing.md."""
 
 import argparse
-import os
 import re
 import subprocess
 import sys
@@ -23,6 +22,9 @@ _MOST_FAILURES = 5
 
 # A process with this niceness gets a third as much processor time as others, so it never starves.
 _NICENESS = 5
+
+# Two cores carry two clusters.
+_JOBS = 2
 
 _PROGRESS_SECONDS = 30
 
@@ -70,7 +72,9 @@ def _start(name: str, *, shared: bool) -> _Running:
 def _finish(name: str, running: _Running, version: str) -> Result:
     passed, seconds = running.process.returncode == 0, time.monotonic() - running.started
     result = Result(version, passed, seconds, **results.counts(_RESULTS / f"{name}.xml"))
-    result.save(_RESULTS / f"{name}.json")
+    # If a file has changed during the run, nobody knows which version the area has tested.
+    if results.fingerprint(_PROJECT_DIR) == version:
+        result.save(_RESULTS / f"{name}.json")
     if running.log and not passed:
         print(running.log.read_text(errors="replace"))
     print(results.line(name, result), flush=True)
@@ -128,7 +132,7 @@ def main(value: str, *, jobs: int, again: bool) -> int:
 
 def _jobs(text: str) -> int:
     if not text.strip():
-        return os.cpu_count() or 1
+        return _JOBS
     if not text.strip().isdecimal() or int(text) < 1:
         sys.exit(f"JOBS = {text} cannot be used; allowed: 1 or more")
     return int(text)
@@ -137,7 +141,7 @@ def _jobs(text: str) -> int:
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("areas", nargs="*")
-    parser.add_argument("--jobs", type=_jobs, default="", help="how many areas run at a time; one for each core")
+    parser.add_argument("--jobs", type=_jobs, default="", help="how many areas run at a time")
     parser.add_argument("--again", action="store_true", help="also run the areas that have passed with the same files")
     options = parser.parse_args()
     try:
