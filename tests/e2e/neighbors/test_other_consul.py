@@ -29,9 +29,10 @@ CONFIG = {
     "service": {"name": "legacy", "port": 8080, "connect": {"sidecar_service": {"proxy": {"upstreams": [UPSTREAM]}}}},
 }
 
-# The agent and the service. Kubernetes restarts each Envoy until its configuration is there.
+# The agent and the service. It writes the configuration of both Envoys.
 OLD = """
 cd /work
+export CONSUL_GRPC_ADDR=127.0.0.1:8502
 echo "$CONFIG" >agent.json
 echo legacy >index.html
 busybox httpd -p 127.0.0.1:8080
@@ -52,11 +53,14 @@ def old(cluster):
     variables = {"CONFIG": json.dumps(CONFIG), "CONSUL_HTTP_ADDR": "http://127.0.0.1:8500", "CONSUL_HTTP_TOKEN": TOKEN}
     made = pod("old", ["sh", "-c", OLD], env=variables, volumes={"/work": {"emptyDir": {}}})
     (main,) = made["spec"]["containers"]
-    for name in ("sidecar", "gateway"):
-        envoy = {"name": name, "image": toolchain.ENVOY_IMAGE, "command": [*ENVOY, f"/work/{name}.json"]}
-        made["spec"]["containers"].append(main | envoy)
+    written = {"exec": {"command": ["ls", "/work/gateway.json"]}, "periodSeconds": 1, "failureThreshold": 90}
+    made["metadata"]["annotations"] = {"kubectl.kubernetes.io/default-container": "main"}
+    made["spec"]["initContainers"] = [main | {"restartPolicy": "Always", "startupProbe": written}]
+    made["spec"]["containers"] = [
+        main | {"name": name, "image": toolchain.ENVOY_IMAGE, "command": [*ENVOY, f"/work/{name}.json"]}
+        for name in ("sidecar", "gateway")
+    ]
     with running(old, made):
-        wait_for("the old cluster", lambda: old.run("old", "ls", "/work/gateway.json"))
         yield old
 
 
