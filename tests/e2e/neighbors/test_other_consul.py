@@ -9,6 +9,7 @@ import pytest
 
 from tests.support.applications import account, application
 from tests.support.consul import Consul, wait_for
+from tests.support.image import image_path
 from tests.support.mesh import CURL, running_stores, settings_of
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
@@ -65,7 +66,8 @@ def old(cluster):
 
 
 def follow(stack, commands, folder):
-    path = f"{toolchain.binary('jq').parent}:{stack.environment['PATH']}"
+    # The image has jq, if this machine lacks it.
+    path = f"{stack.environment['PATH']}:{image_path(folder / 'bin')}"
     command = ["bash", "-eo", "pipefail", "-c", commands]
     subprocess.run(command, cwd=folder, env=stack.environment | {"PATH": path}, check=True, timeout=60)
 
