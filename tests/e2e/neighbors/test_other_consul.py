@@ -78,8 +78,10 @@ def test_the_old_and_the_new_mesh_connect_to_each_other(stack, consul, mesh, old
         return [(peer["name"], peer["state"], peer["imports"]) for peer in status["peers"]]
 
     def check_both_ways():
-        wait_for("legacy", lambda: mesh.run("caller", *CURL, "127.0.0.1:7000") == "legacy\n")
-        wait_for("store", lambda: old.run("old", *CURL, "--fail", "--write-out", "%{http_code}", "127.0.0.1:5432"))
+        wait_for("legacy", lambda: mesh.run("caller", *CURL, "legacy:7000") == "legacy\n")
+        wait_for(
+            "store", lambda: old.run("old", *CURL, "--fail", "--write-out", "%{http_code}", "127.0.0.1:5432/health")
+        )
 
     before, settings = stack.settings, settings_of(PAGE.name)
     settings["peers"]["old"]["addresses"] = [pod_network]
