@@ -57,7 +57,8 @@ def has_host(ingresses: Sequence[Ingress], host: str) -> pulumi.Output[bool]:
 
 def has_hostname(routes: Sequence[CustomResource], host: str) -> pulumi.Output[bool]:
     """Return whether the HTTPRoutes exist, and have this host."""
-    hosts = [cast("Any", route).spec.apply(lambda spec: spec["hostnames"] == [host]) for route in routes]
+    specs: list[pulumi.Output[dict[str, Any]]] = [cast("Any", route).spec for route in routes]
+    hosts = [spec.apply(lambda found: found["hostnames"] == [host]) for spec in specs]
     # One that was not created has its inputs, but no ID.
     return _all(*hosts, *(route.id.apply(bool) for route in routes))
 
