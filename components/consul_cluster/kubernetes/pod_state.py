@@ -20,6 +20,8 @@ HELD = "Held"
 # What Consul says if it cannot read its Raft log or its snapshots.
 _DAMAGED = re.compile("Failed to start Raft|failed to get log", re.IGNORECASE)
 
+_STACK_FRAME = re.compile(r"\.(go|s):\d+ \+0x")
+
 # Why the container of a new pod waits if nothing is wrong.
 _STARTING = ("ContainerCreating", "PodInitializing")
 
@@ -141,8 +143,12 @@ def paused_rollout(workload: Mapping[str, Any]) -> str:
 
 
 def _last_log_line(terminated: Mapping[str, Any]) -> str:
-    """Return the last line, except that in which Consul only repeats its exit code."""
+    """Return the last line, except that in which Consul only repeats its exit code; of a stack trace, the cause."""
     lines = [line for line in terminated.get("message", "").strip().splitlines() if "Exit code" not in line]
+    if lines and _STACK_FRAME.search(lines[-1]):
+        # Kubernetes keeps only the end of the log.
+        causes = (line for line in lines if line.startswith(("panic: ", "fatal error: ")))
+        return next(causes, "a long stack trace. Read its beginning with kubectl logs --previous")
     return lines[-1] if lines else ""
 
 

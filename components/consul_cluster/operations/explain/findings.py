@@ -17,7 +17,7 @@ from consul_cluster.addons.catalog.annotation_rules import (
 from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
-from consul_cluster.kubernetes.pod_state import ENDING, READY, pod_state
+from consul_cluster.kubernetes.pod_state import ENDING, READY, obstacle, pod_state
 from consul_cluster.operations.explain.call_paths import (
     addresses_of,
     annotations_of,
@@ -237,6 +237,8 @@ def _cause(facts: Facts, check: Json) -> str:
 
 def _outside_application(facts: Facts, instance: str) -> tuple[str, str] | None:
     """Return why an instance in the mesh is critical, unless the application is the cause."""
+    if "ImagePull" in (reason := obstacle(facts.pod)):
+        return f"the pod of {instance} cannot start: {reason}", "Correct the image, or make it available to the nodes"
     if _envoy_waits(facts.pod):
         allow = f"Allow the pod to reach port {GRPC_TLS_PORT} of the servers, if its namespace has NetworkPolicies"
         return f"the Envoy of {instance} has not started", f"{allow}. Read its log: {logs(facts.pod, ENVOY)}"

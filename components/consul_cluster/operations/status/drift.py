@@ -9,6 +9,7 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
+from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.basics.kubectl import Object
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 
@@ -52,6 +53,12 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
         for manager in managers
         if not manager.startswith(_PULUMI) and any(each.startswith((*_owned(live, manager),)) for each in fields)
     )
+    # Only the program writes a revision. Pulumi records it when the rolling update has ended.
+    if not authors and _revision(live) not in (None, _revision(recorded)):
+        return (
+            f"{subject} has a change from an update that has not finished. To roll it back, set the old value and run "
+            "pulumi up: docs/how-to/operations/upgrade.md, Roll back a change. To keep it, only run pulumi up"
+        )
     more = f" and {len(fields) - _NAMED_FIELDS} more fields" * (len(fields) > _NAMED_FIELDS)
     # Without force, Pulumi's preview reports a conflict with the field's new manager.
     is_forced = PATCH_FORCE.keys() <= declared.get("metadata", {}).get("annotations", {}).keys()
@@ -59,6 +66,10 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
         f"{subject} was changed by {' and '.join(authors) or 'somebody else'}, in {', '.join(fields[:_NAMED_FIELDS])}"
         f"{more}: run {'' if is_forced else 'PULUMI_K8S_ENABLE_PATCH_FORCE=true '}pulumi up --refresh"
     )
+
+
+def _revision(subject: Object) -> str | None:
+    return subject["metadata"].get("annotations", {}).get(REVISION_ANNOTATION)
 
 
 def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterator[str]:

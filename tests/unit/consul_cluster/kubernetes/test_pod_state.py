@@ -59,3 +59,14 @@ def test_a_crash_is_named_by_its_cause():
 def test_a_full_disk_is_no_damage():
     assert "consul-cluster repair" in crash_remedy("Failed to start Raft: invalid database", "a", "b")
     assert "consul-cluster repair" not in crash_remedy("Failed to start Raft: no space left on device", "a", "b")
+
+
+@pytest.mark.parametrize(
+    ("start", "said"),
+    [("fatal error: malformed GOMEMLIMIT\n", "malformed GOMEMLIMIT"), ("", "kubectl logs --previous")],
+)
+def test_a_stack_trace_is_quoted_by_its_cause(start, said):
+    message = f"{start}runtime.rt0_go()\n\truntime/asm_amd64.s:373 +0x123 fp=0x7ffc pc=0x494ac3\n"
+    ended = {"terminated": {"reason": "Error", "exitCode": 2, "message": message}}
+    pod = {"metadata": {}, "status": {"phase": "Running", "containerStatuses": [status("consul", ended)]}}
+    assert crash(pod).endswith(said)

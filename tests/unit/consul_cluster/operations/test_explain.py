@@ -65,6 +65,16 @@ def test_a_definition_that_cannot_be_made_points_to_the_annotations() -> None:
     assert remedy(entries=[], log="jq: error: no port is named http").startswith("Correct the pod's annotations")
 
 
+def test_an_image_that_cannot_be_pulled_is_not_blamed_on_the_network() -> None:
+    envoy = {"name": ENVOY, "state": {"waiting": {"reason": "ImagePullBackOff", "message": "envoyproxy/envoy"}}}
+    status = POD["status"] | {
+        "phase": "Pending",
+        "initContainerStatuses": [*POD["status"]["initContainerStatuses"], envoy],
+    }
+    check = {"CheckID": "ready", "Type": "pod-readiness", "Status": "critical"}
+    assert remedy(pod=POD | {"status": status}, entries=[ENTRY | {"Checks": [check]}]).startswith("Correct the image")
+
+
 def test_an_unready_pod_that_gets_calls_has_what_maintenance_needs() -> None:
     unready = {"containerStatuses": [{"name": "web", "state": {"running": {}}, "ready": False}]}
     last = findings(replace(HEALTHY, pod=POD | {"status": POD["status"] | unready}))[-1]

@@ -45,6 +45,14 @@ def test_a_field_in_a_list_is_named_by_its_keys():
     )
 
 
+def test_an_interrupted_update_is_not_blamed_on_others():
+    def revised(revision):
+        return {"kind": "StatefulSet", "metadata": {"name": "a", "annotations": {"consul-cluster/revision": revision}}}
+
+    said = drift(revised("old") | {"__inputs": revised("old")}, revised("new"), "consul")
+    assert said.startswith("The StatefulSet a has a change from an update that has not finished. To roll it back")
+
+
 def report(answers, around=None):
     objects = [servers(), named("Secret", "consul"), named("ConfigMap", "consul-formed")]
     cluster = RecordedCluster(Naming("consul", "consul"), {}, {"consul": {"serverReplicas": 3}}, objects=objects)
