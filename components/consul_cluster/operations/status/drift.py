@@ -56,8 +56,8 @@ def drift(recorded: Object, live: Object | None, namespace: str) -> str:
     # Only the program writes a revision. Pulumi records it when the rolling update has ended.
     if not authors and _revision(live) not in (None, _revision(recorded)):
         return (
-            f"{subject} has a change from an update that has not finished. To roll it back, set the old value and run "
-            "pulumi up: docs/how-to/operations/upgrade.md, Roll back a change. To keep it, only run pulumi up"
+            f"{subject} has a change from an update that has not finished. To roll it back, restore the setting and "
+            "run pulumi up: docs/how-to/operations/upgrade.md, Roll back a change. To keep it, only run pulumi up"
         )
     more = f" and {len(fields) - _NAMED_FIELDS} more fields" * (len(fields) > _NAMED_FIELDS)
     # Without force, Pulumi's preview reports a conflict with the field's new manager.
