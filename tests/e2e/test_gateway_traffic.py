@@ -29,7 +29,7 @@ DOOR, VENDOR = f"{DEPLOYMENT}.{NAMESPACE}", "vendor.tracing.svc.cluster.local"
 _PAGE = (
     (PROJECT_DIR / "docs/how-to/addons/gateways.md").read_text().replace("billing.example.com:443", f"{VENDOR}:8080")
 )
-_, BETA_ROUTE, BETA_NAME, OUTBOUND, _, SIZE = (
+_, BETA_ROUTE, _, BETA_NAME, OUTBOUND, _, SIZE = (
     yaml.safe_load(example.replace("billing.example.com", VENDOR).replace("consul-cluster:", ""))
     for example in re.findall("```yaml(.*?)```", _PAGE, re.DOTALL)
 )

@@ -80,7 +80,7 @@ def get(edge, host, path, *options):
 @pytest.fixture(scope="module")
 def routed(stack, edge):
     """Add the manual's settings, and return what the update prints."""
-    # An update sends a request to the host, so it must be one of this machine: docs/how-to/own-cluster.md.
+    # An update sends a request to the UI's URL. No program listens at this one.
     stack.configure(stack.settings | SETTINGS | {"ingressHost": "consul.localhost", "ingressPort": 1})
     return " ".join(stack.up().split())
 
