@@ -416,6 +416,16 @@ config:
     type: string
     description: The image with the program restic, which encrypts and stores the snapshots
     default: restic/restic:0.18.1
+  vaultCa:
+    description: 'The Vault that signs the certificates of the service mesh instead of Consul''s built-in CA. The servers log in with their ServiceAccount. `enabled: false` moves the mesh back to the built-in CA'
+    default:
+      address: ''
+      role: ''
+      rootPkiPath: ''
+      intermediatePkiPath: ''
+      authPath: kubernetes
+      caCertificate: ''
+      enabled: true
 # end
   # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps in production.
   kubernetes:upsertExistingObjects:

@@ -12,11 +12,13 @@ from consul_cluster.addons.peering.settings import PeerSettings
 from consul_cluster.addons.snapshots.settings import SnapshotSettings
 from consul_cluster.addons.syncs.settings import SyncSettings
 from consul_cluster.addons.team_rules.settings import TeamRuleSettings
+from consul_cluster.addons.vault_ca.settings import VaultSettings
 from consul_cluster.settings import Problem
 
 
 # Pydantic puts the fields of the last class first. Each class has those of the core, and of the add-ons that it needs.
 class Settings(
+    VaultSettings,
     SnapshotSettings,
     DnsSettings,
     GatewaySettings,

@@ -5,6 +5,8 @@ from dataclasses import dataclass, field, fields
 from pathlib import Path
 from typing import Any, NamedTuple, cast
 
+from pulumi_kubernetes.core.v1 import VolumeArgsDict
+
 from consul_cluster.basics.kubectl import ANSWER_SECONDS
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.acl_tokens import Token
@@ -81,6 +83,11 @@ class Contribution:
     """Stanzas for all agents, also for those outside Kubernetes. No two add-ons may have the same stanza."""
     server_defaults: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """Stanzas for the servers, in which `serverConfig` may set other values."""
+    server_environment: Mapping[str, str] = field(default_factory=dict[str, str])
+    server_volumes: Mapping[str, VolumeArgsDict] = field(default_factory=dict[str, VolumeArgsDict])
+    """Volumes that the servers read, by their paths."""
+    clients_use_own_certificate: bool = False
+    """Whether clients use the certificate of their API also for RPC, and so start without the CA of the mesh."""
     agent_annotations: Mapping[str, str] = field(default_factory=dict[str, str])
     agent_hooks: Mapping[str, Path] = field(default_factory=dict[str, Path])
     """Programs for the agents' containers, by `client-start.ADD_ON` or `server-stop.ADD_ON`. They restart no agent."""

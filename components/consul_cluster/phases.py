@@ -164,7 +164,7 @@ def check_servers(plan: Plan, base: Foundation, others: Sequence[Job], failure: 
     cluster = base.cluster
     volumes = base.storage.volumes[: cluster.settings.server_replicas]
     guard = ServersGuard(plan, volumes, base.opts)
-    revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added.agent_annotations).servers)
+    revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added).servers)
     guard.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
     steps.done(guard.preflight.job)
     return Checked(guard.preflight.job, guard, failure, steps.next())
@@ -191,7 +191,7 @@ def prepare(
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
     """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
     cluster, files = base.cluster, prepared.files
-    specs = agent_specs(cluster, files, base.storage, base.acl, base.added.agent_annotations)
+    specs = agent_specs(cluster, files, base.storage, base.acl, base.added)
     revised, watched = revision(specs.servers, specs.clients), checked.failure.watched
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
     servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))

@@ -87,7 +87,7 @@ def test_refusals_change_nothing_and_a_restore_brings_entries_back(
     written -= {"service-intentions/*"}
     assert (entries(consul), callers(consul, "db"), callers(consul, "cache")) == (written, {"api"}, {"api"})
 
-    assert "warning: the snapshot's entries or queries stay" in restore("foreign.snap")
+    assert "warning: the snapshot's entries, queries or CA stay" in restore("foreign.snap")
     assert entries(consul) == {"service-intentions/cache"}
     assert "warning" not in restore("empty.snap")
     assert (entries(consul), callers(consul, "db")) == (written, {"api"})

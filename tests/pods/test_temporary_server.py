@@ -5,14 +5,16 @@ from types import SimpleNamespace
 
 import pytest
 
+from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.operations.snapshots.temporary_server import _RESTORE, registrations_in
 from consul_cluster.operations.terminal import OperationError
 from tests.support.consul import wait_for
-from tests.support.dev_agent import dev_agent, free_ports
+from tests.support.dev_agent import dev_agent
 from tests.support.image import image_path, run_in_image
 from tools import toolchain
 
 VAULT_TOKEN = "token-of-vault"  # noqa: S105
+PLACE = {"address": "http://127.0.0.1:1", "root_pki_path": "root", "intermediate_pki_path": "intermediate"}
 
 
 def save_snapshot(folder, **connect):
@@ -27,9 +29,8 @@ def save_snapshot(folder, **connect):
 
 def vault_ca():
     """Return the stanza `connect` for Vault. Consul stores it before it finds that no Vault listens."""
-    vault = {"address": f"http://127.0.0.1:{free_ports(1)[0]}", "token": VAULT_TOKEN}
-    paths = {"root_pki_path": "root", "intermediate_pki_path": "intermediate"}
-    return {"ca_provider": "vault", "ca_config": vault | paths}
+    vault = PLACE | {"token": VAULT_TOKEN}
+    return {"ca_provider": "vault", "ca_config": vault}
 
 
 @pytest.fixture(scope="module")
@@ -44,8 +45,8 @@ def run(folder, script, *wrapper):
     return said
 
 
-def registrations(folder, running=None):
-    return registrations_in(SimpleNamespace(run=lambda script: run(folder, script)), running)
+def registrations(folder, running=None, **declared):
+    return registrations_in(SimpleNamespace(run=lambda script: run(folder, script)), VaultCa(**declared), running)
 
 
 def test_a_snapshot_with_vault_is_refused(with_vault):
@@ -62,6 +63,12 @@ def test_only_a_cluster_that_uses_vault_itself_accepts_it(with_vault, tmp_path):
         registrations(with_vault, server(plain))
     with dev_agent(tmp_path / "vault", connect=vault_ca()) as same:
         assert registrations(with_vault, server(same))
+
+
+def test_a_stack_accepts_it_if_it_declares_the_same_address_and_paths(with_vault):
+    assert registrations(with_vault, role="consul", **PLACE)
+    with pytest.raises(OperationError, match=r"is vault http://127\.0\.0\.1:1 root intermediate; allowed"):
+        registrations(with_vault, role="consul", **PLACE | {"intermediate_pki_path": "other"})
 
 
 def test_a_snapshot_with_the_built_in_ca_is_accepted(tmp_path):

@@ -310,6 +310,7 @@ PROGRAMS = (
     DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
     CondaPart("jaeger", makes=("jaeger-all-in-one",)),
     CondaPart("traefik"),
+    CondaPart("vault"),
     ModuleFilesPart(
         "gateway-api", module_of="external-dns", origin="sigs.k8s.io/gateway-api", pattern="config/crd/standard/*.yaml"
     ),

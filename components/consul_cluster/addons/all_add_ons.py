@@ -17,6 +17,7 @@ from consul_cluster.addons.peering.add_on import Peering
 from consul_cluster.addons.snapshots.add_on import Snapshots
 from consul_cluster.addons.syncs.add_on import Syncs
 from consul_cluster.addons.team_rules.add_on import TeamRules
+from consul_cluster.addons.vault_ca.add_on import VaultAsCa
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
@@ -37,6 +38,7 @@ ADD_ONS: tuple[type[AddOn], ...] = (
     Mesh,
     TeamRules,
     Gateways,
+    VaultAsCa,
 )
 """The order of their steps in the ACL Job, of their rules in NetworkPolicies, and of their `create`."""
 
@@ -53,7 +55,8 @@ class AddOns:
 
     def create_checks(self, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
         """Create the Jobs that run before the pre-flight check."""
-        return [job for each in self._all for job in each.create_checks(_with_all_settings(base.cluster), opts)]
+        cluster = _with_all_settings(base.cluster)
+        return [job for each in self._all for job in each.create_checks(cluster, base, opts)]
 
     def prepare(self, base: Foundation, failure: Failure, opts: pulumi.ResourceOptions) -> list[Job]:
         """Create the Jobs that call the running servers before these change."""

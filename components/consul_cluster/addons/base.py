@@ -31,7 +31,7 @@ class AddOn:
         """Return what the core must do for this add-on. Pure."""
         return Contribution()
 
-    def create_checks(self, cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[Job]:
+    def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
         """Create Jobs that run before the pre-flight check. If one fails, the update changes nothing in Consul."""
         return []
 

@@ -73,8 +73,8 @@ _COPIED = {
 # Values that need a decision: the setting, if there is one, and the reason with what to do.
 _BY_HAND = {
     "global.secretsBackend": (
-        "",
-        "Vault is not supported as the CA or as a store of secrets: see docs/how-to/own-ca.md",
+        "vaultCa",
+        "the stack keeps its keys and tokens in Pulumi's state, not in Vault (docs/how-to/addons/vault-ca.md)",
     ),
     "global.federation": (
         "",

@@ -60,6 +60,8 @@ def create_agent_files(
     naming, settings = cluster.naming, cluster.settings
     server_secret, client_secret = (secret.metadata.name for secret in secrets)
     configs = agent_configs(naming, settings, added.agent_config, added.server_defaults)
+    if added.clients_use_own_certificate:
+        configs[agent_config.CLIENT_FILE] = agent_config.without_auto_encrypt(configs[agent_config.CLIENT_FILE])
     config_files = {file: agent_config.render(config) for file, config in configs.items()}
     return AgentFiles(
         server_secret,

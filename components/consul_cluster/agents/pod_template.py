@@ -130,6 +130,7 @@ class Role:
     host_aliases: list[HostAliasArgsDict] = field(default_factory=list[HostAliasArgsDict])
     projections: list[VolumeProjectionArgsDict] = field(default_factory=list[VolumeProjectionArgsDict])
     volumes: list[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
+    mounts: list[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
     claims: list[PersistentVolumeClaimArgsDict] = field(default_factory=list[PersistentVolumeClaimArgsDict])
     min_ready_seconds: int = 0
     max_unavailable: str = ONE_AT_A_TIME
@@ -218,6 +219,7 @@ def _container(settings: CoreSettings, role: Role) -> ContainerArgsDict:
             # Servers write a snapshot to /tmp before they send it.
             TEMPORARY_MOUNT,
             *extra_mounts(settings),
+            *role.mounts,
         ],
     }
     if role.lifecycle:

@@ -29,6 +29,7 @@ from consul_cluster.agents.pod_template import (
 from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.basics.identity import CLIENT, DAEMON_SET, REVISION_ANNOTATION, SERVER
 from consul_cluster.consul import agent_config
+from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import UNKNOWN
 from consul_cluster.kubernetes.annotations import PATCH_FORCE
 from consul_cluster.kubernetes.cluster import Cluster
@@ -122,9 +123,9 @@ def annotated_revision(spec: Mapping[str, object]) -> pulumi.Output[str]:
 
 
 def agent_specs(
-    cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None, annotations: Mapping[str, str]
+    cluster: Cluster, files: AgentFiles, storage: Storage, acl: Acl | None, added: Contribution
 ) -> AgentSpecs:
-    """Return the specs: servers with one persistent volume each, clients with an emptyDir; both with `annotations`."""
+    """Return the specs: servers with one persistent volume each, and clients with an emptyDir."""
     naming, settings = cluster.naming, cluster.settings
     addresses = {
         "CONSUL_HTTP_ADDR": agent_config.OWN_URL,
@@ -160,7 +161,7 @@ def agent_specs(
         tls=tls_volume(files.server_secret, files.server_files),
         acl=acl,
         acl_file=agent_config.SERVER_ACL,
-        annotations=annotations,
+        annotations=added.agent_annotations,
         token_files=(agent_config.MANAGEMENT_TOKEN,),
         environment={
             **addresses,
@@ -172,12 +173,18 @@ def agent_specs(
             "FORMED_FILE": f"{agent_config.CONFIG_DIR}/{agent_config.FORMED_FILE}",
             **management_environment(acl),
             **_management_generation(settings, acl),
+            **added.server_environment,
         },
         fields={"CONSUL_POD_REVISION": "metadata.labels['controller-revision-hash']"},
         host_aliases=[{"ip": ip, "hostnames": [_STAND_IN_HOST]} for ip in (_STAND_IN_IP, "127.0.0.1")],
         projections=[
             {"config_map": {"name": naming.bootstrap}},
             {"config_map": {"name": naming.formed, "optional": True}},
+        ],
+        volumes=[*added.server_volumes.values()],
+        mounts=[
+            {"name": volume["name"], "mount_path": path, "read_only": True}
+            for path, volume in added.server_volumes.items()
         ],
         claims=[storage.claim],
         lifecycle={"pre_stop": {"exec_": {"command": shell(SCRIPTS / "stop.sh", *limits)}}},
@@ -199,7 +206,7 @@ def agent_specs(
         tls=tls_volume(files.client_secret, files.client_files),
         acl=acl,
         acl_file=agent_config.CLIENT_ACL,
-        annotations=annotations,
+        annotations=added.agent_annotations,
         environment={
             **addresses,
             "JOIN_URL": agent_config.join_url(naming),

@@ -163,6 +163,13 @@ def client_config(settings: CoreSettings, retry_join: str) -> dict[str, Any]:
     return config | {"server": False, "leave_on_terminate": True, "auto_encrypt": {"tls": True}}
 
 
+def without_auto_encrypt(client: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a client's configuration in which the certificate of its API is also that for RPC."""
+    tls = client["tls"]
+    files = {key: tls["https"][key] for key in ("cert_file", "key_file")}
+    return {**client, "auto_encrypt": {"tls": False}, "tls": tls | {"internal_rpc": tls["internal_rpc"] | files}}
+
+
 def bootstrap_config(settings: CoreSettings) -> dict[str, Any]:
     """Return bootstrap.json. Consul reads it only when the cluster bootstraps, so a change restarts no pod."""
     return {"bootstrap_expect": settings.server_replicas}

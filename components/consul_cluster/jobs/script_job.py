@@ -38,7 +38,7 @@ class Script:
     The script must stop waiting for the cluster, and fail with a message, after
     `timeout_seconds`, which it gets as $TIMEOUT. Kubernetes ends the Job after `minutes`. `resources` are by default
     those of a client. The init containers `before` run first. With `calls_kubernetes`, the pod has the token of its
-    ServiceAccount.
+    ServiceAccount. `account` is another ServiceAccount than that with the Job's name.
     """
 
     command: Sequence[str]
@@ -50,6 +50,7 @@ class Script:
     volumes: Sequence[VolumeArgsDict] = field(default_factory=list[VolumeArgsDict])
     mounts: Sequence[VolumeMountArgsDict] = field(default_factory=list[VolumeMountArgsDict])
     calls_kubernetes: bool = False
+    account: str = ""
 
 
 def run_of(job: Job) -> pulumi.Output[str]:
@@ -157,7 +158,7 @@ def script_pod(
         "volume_mounts": [TLS_MOUNT, *script.mounts],
     }
     pod: PodSpecArgsDict = {
-        **pod_spec(settings, name, [container], [tls_volume(files.server_secret), *script.volumes]),
+        **pod_spec(settings, script.account or name, [container], [tls_volume(files.server_secret), *script.volumes]),
         "restart_policy": restart_policy,
         "automount_service_account_token": script.calls_kubernetes,
     }

@@ -203,7 +203,7 @@ def restore(
         cluster = cluster_of(stack, component, namespace)
         server = server_of(stack, cluster)
         with temporary_server(server, file) as temporary:
-            registrations = [] if prefix else registrations_in(temporary, server)
+            registrations = [] if prefix else registrations_in(temporary, cluster.vault_ca, server)
             changes, entries = changed_keys(server, temporary, prefix)
             print(changes, flush=True)
             if prefix is None:

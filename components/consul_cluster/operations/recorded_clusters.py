@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
+from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import MARK_SUFFIX, Mark
@@ -66,6 +67,12 @@ class RecordedCluster:
     def peers(self) -> Mapping[str, Mapping[str, Any]]:
         """Return the entries of the setting `peers`."""
         return self.settings.get("peers", {})
+
+    @property
+    def vault_ca(self) -> VaultCa:
+        """Return the setting `vaultCa`. If it is a secret, the state hides it, and it counts as empty."""
+        given = self.settings.get("vaultCa", {})
+        return VaultCa.model_validate(given if "address" in given else {})
 
     @property
     def gateways(self) -> list[str]:

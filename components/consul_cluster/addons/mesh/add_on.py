@@ -49,7 +49,7 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.phases import HealthyCore
+from consul_cluster.phases import Foundation, HealthyCore
 from consul_cluster.settings import PROJECT
 
 _NAME = "mesh"
@@ -89,7 +89,7 @@ class Mesh(AddOn):
             record={_NAMESPACES: [*settings.mesh_namespaces]},
         )
 
-    def create_checks(self, cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[Job]:
+    def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
         """Let Envoy check the tracing before Consul gets it."""
         settings = cluster.settings
         return [create_tracing_check(cluster, opts)] if settings.mesh_namespaces and settings.tracing else []

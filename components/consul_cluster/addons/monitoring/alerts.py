@@ -157,7 +157,9 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
         minutes=5,
         severity="warning",
         summary=f"the CA by which the servers sign the clients' certificates {ends}",
-        action="Rotate it: `consul connect ca set-config` with another key type or length.",
+        action="Create a new root CA in Vault, and change both paths in vaultCa."
+        if settings.vault_ca.is_on
+        else "Rotate it: `consul connect ca set-config` with another key type or length.",
         page="commands/connect/ca",
     )
 

@@ -18,7 +18,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
 from consul_cluster.contribution import Contribution
 from consul_cluster.kubernetes.connections import tcp, workload_pods
-from consul_cluster.phases import HealthyCore
+from consul_cluster.phases import Foundation, HealthyCore
 
 # Each task of an idle sync has a good round at least every 25 s.
 _STALLED_SECONDS = 120
@@ -38,7 +38,7 @@ class Syncs(AddOn):
             alerts=[_stalled_alert(naming, name) for name in names],
         )
 
-    def create_checks(self, cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[Job]:
+    def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
         """Try the image before anything depends on it."""
         return [create_image_check(cluster, opts)] if cluster.settings.sync_roles else []
 

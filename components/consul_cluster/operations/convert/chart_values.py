@@ -13,6 +13,7 @@ from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.stack_config import Fallback
 from consul_cluster.operations.convert.trees import Keys, Tree, at, flag_at, leaves, map_at, merged, nested, text_at
 from consul_cluster.operations.convert.value_files import ValueFile, overridden, value_files
+from consul_cluster.operations.convert.vault_values import vault_outcomes
 from consul_cluster.operations.convert.yaml_text import comments, key_lines
 
 # The stack does the opposite if these are off.
@@ -86,6 +87,8 @@ def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
         yield from ui_service(origin, group)
     elif path == "syncCatalog.toConsul" and not flag_at(value) and flag_at(group, "toK8S", default=True):
         yield Note(file, path, counterpart("syncCatalog").advice)
+    elif path == "global.secretsBackend":
+        yield from vault_outcomes(origin, map_at(value, "vault"))
     elif path in _NEEDS:
         yield Note(file, path, advice, needs_action=_is_idle(values, (*keys[:-1], _NEEDS[path])))
     elif advice:

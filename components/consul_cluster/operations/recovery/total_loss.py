@@ -50,7 +50,7 @@ def form_cluster(
     if snapshot:
         # A file that cannot be restored must not stop the recovery halfway.
         with temporary_server(server, snapshot) as temporary:
-            registrations = registrations_in(temporary)
+            registrations = registrations_in(temporary, cluster.vault_ca)
     # The ACL Job creates the tokens, and the end of the update creates the ConfigMap again.
     update = ["--stack", stack, *options, *(f"--replace=**Job::{job}" for job in (naming.acl, naming.health))]
     # An update that fails must not stop the recovery halfway either.

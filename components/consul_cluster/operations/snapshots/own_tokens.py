@@ -44,7 +44,7 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
         def create() -> None:
             if refused := pod.run(_RUN_JOB, *container["command"]):
                 again = f"pulumi up --target-replace '**Job::{cluster.naming.acl}'"
-                print(f"warning: the snapshot's entries or queries stay. {refused}Then run {again}", flush=True)
+                print(f"warning: the snapshot's entries, queries or CA stay. {refused}Then run {again}", flush=True)
             for step in steps:
                 if refused := pod.run(_RUN_JOB, *step):
                     remedy = "This stack declares none: delete them with consul config delete"

@@ -6,6 +6,8 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
+from consul_cluster.addons.vault_ca.settings import VaultCa
+from consul_cluster.addons.vault_ca.vault_access import provider_config
 from consul_cluster.basics.identity import COMPONENT_LABEL
 from consul_cluster.kubernetes.scripts import with_library
 from consul_cluster.operations.server import Server, agent_container
@@ -34,11 +36,14 @@ start_temporary_server {_LEADER_SECONDS} -config-dir=config -hcl='connect {{ ena
 consul snapshot restore file.snap || {{ grep ^panic: agent.log || tail agent.log; exit 1; }}
 """)
 
+_PLACE = ("Address", "RootPKIPath", "IntermediatePKIPath")
+
 # Other lines, and the rest of the CA's configuration, have secrets. They stay in the pod.
-_DECODE = """
+_DECODE = f"""
 set -o pipefail
 consul snapshot decode /tmp/file.snap |
-    jq -c 'select(.Type == "Register"), (select(.Type == "ConnectCAConfig") | .Data |= {Provider})'
+    jq -c 'select(.Type == "Register"), (select(.Type == "ConnectCAConfig")
+        | .Data |= {{Provider, Config: (.Config | {{{", ".join(_PLACE)}}})}})'
 """
 
 
@@ -60,26 +65,33 @@ def temporary_server(server: Server, file: Path) -> Generator[Server]:
         yield temporary
 
 
-def registrations_in(temporary: Server, running: Server | None = None) -> list[Registration]:
+def registrations_in(temporary: Server, vault: VaultCa, running: Server | None = None) -> list[Registration]:
     """Return the nodes, services and checks in the snapshot that a temporary server has restored.
 
-    Call this before a restore of all data. Raises OperationError if the snapshot's CA provider is neither Consul's
-    built-in one nor that of the `running` cluster.
+    Call this before a restore of all data. Raises OperationError unless the snapshot's CA is Consul's built-in one, the
+    declared `vault`, or the CA of the `running` cluster.
     """
     records = [json.loads(line) for line in temporary.run(_DECODE).splitlines()]
-    for provider in (record["Data"]["Provider"] for record in records if record["Type"] == "ConnectCAConfig"):
-        is_own = provider in ("consul", "") or (
-            running and running.call("connect/ca/configuration")["Provider"] == provider
-        )
-        if not is_own:
+    declared = {"Provider": "vault", "Config": provider_config(vault)}
+    for ca in (record["Data"] for record in records if record["Type"] == "ConnectCAConfig"):
+        if ca["Provider"] in ("consul", "") or _place(ca) == _place(declared):
+            continue
+        if not running or _place(ca) != _place(running.call("connect/ca/configuration")):
+            provider = " ".join(_place(ca)).strip()
             raise OperationError(
-                f"The snapshot cannot be restored; nothing was changed. Its CA provider is {provider}; allowed: "
-                "consul. This cluster has no access to that CA, so its clients and proxies would get no "
-                "certificates. If the old cluster runs, switch it to the built-in CA with consul connect ca "
-                "set-config, and save a new snapshot. Or restore only keys, with consul-cluster restore --prefix: "
-                "docs/how-to/migration.md, If the snapshot cannot be restored"
+                f"The snapshot cannot be restored; nothing was changed. Its CA provider is {provider}; "
+                "allowed: consul, or the address and both paths of vaultCa. This cluster would have no access to that "
+                "CA, or would replace the certificate with which another cluster signs. If the old cluster runs, "
+                "switch it to the built-in CA with consul connect ca set-config, and save a new snapshot. Or restore "
+                "only keys, with consul-cluster restore --prefix: docs/how-to/migration.md, If the snapshot cannot be "
+                "restored"
             )
     return [record["Data"] for record in records if record["Type"] == "Register"]
+
+
+def _place(ca: Mapping[str, Any]) -> list[str]:
+    """Return the provider of a CA's configuration, and for Vault the address and the paths."""
+    return [ca["Provider"], *((ca["Config"].get(key) or "").strip("/") for key in _PLACE)]
 
 
 def server_template(stateful_set: Mapping[str, Any], labels: Mapping[str, str]) -> dict[str, Any]:

@@ -30,6 +30,7 @@ from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_cont
 from consul_cluster.operations.status.last_update import update_problem
 from consul_cluster.operations.status.peer_states import Peerings
 from consul_cluster.operations.status.pod_problems import cannot_start, not_ready, refused_pod
+from consul_cluster.operations.status.vault_ca import vault_problems
 from consul_cluster.operations.terminal import OperationError
 from consul_cluster.operations.token_check import token_problem
 from consul_cluster.settings import MOST_SERVERS
@@ -173,6 +174,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     tokens = pool.submit(_token_problem, stack, cluster, server, leads=agents[best].leads)
     peerings = peerings_of(server) if cluster.peers else None
     workload_problems += [*_refused_routes(server, cluster), *_service_problems(server, cluster)]
+    workload_problems += vault_problems(server, cluster, pool) if agents[best].leads else ()
     unready = voters.result()
     if unready is None:
         unready = ["The pre-flight check's look at the servers did not end: look again"]

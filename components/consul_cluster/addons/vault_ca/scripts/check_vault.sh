@@ -1,0 +1,95 @@
+# Log in to Vault as the servers do, and check the policy and both secrets engines. The first line of a failure names its cause.
+#   VAULT  the configuration of Consul's CA provider
+#   VAULT_CACERT_BYTES  the CA of Vault's own certificate; by default, the image's CAs
+#   ACCOUNT, ACCOUNT_DIR  the servers' ServiceAccount as NAMESPACE/NAME, and the folder with its token
+#   NEEDED, POLICY  the capabilities that the servers need, as JSON by path, and as a policy
+#   TIMEOUT  how long to wait for a Vault that does not answer
+set -u
+. library.sh
+
+REFUSED=3
+token=''
+
+refuse() { printf '%s\n' "$@"; exit "$REFUSED"; }
+
+setting() { pick "$VAULT" "$1"; }
+
+# `call_vault PATH [JSON]`: print the answer, also that to a refused request. The exit code is curl's.
+call_vault() {
+    local path="$1" body="${2-}"
+    set -- "$address/v1/$path"
+    [ -z "$body" ] || set -- "$@" --data-binary @/dev/fd/3
+    [ -z "${VAULT_CACERT_BYTES-}" ] || set -- "$@" --cacert "$ca_file"
+    printf %s "$body" | { printf 'X-Vault-Token: %s\n' "$token" |
+        curl --silent --show-error --fail-with-body --location --noproxy '*' --max-time 10 --header @- "$@" 2>&1; } 3<&0
+}
+
+require_unsealed() {
+    local said
+    said=$(call_vault sys/seal-status) || case $? in
+        60) refuse "The certificate of Vault at $address is not trusted: $(echo "$said" | head -n 1)" \
+            "Set vaultCa.caCertificate to the CA that signed it, and use an address that the certificate names." ;;
+        *) fail "Vault at $address does not answer: $(echo "$said" | head -n 1)" \
+            "Start it, and let it accept the servers' connections. If it stores its data in this Consul, add vaultCa only when it runs." ;;
+    esac
+    holds "$said" '.sealed == false' 2>/dev/null || fail "Vault at $address is sealed." "Unseal it."
+}
+
+log_in() {
+    local role path login said
+    role=$(setting .AuthMethod.Params.role) path=auth/$(setting .AuthMethod.MountPath)
+    login=$(jq --null-input --arg role "$role" --rawfile jwt "$ACCOUNT_DIR/token" '{$role, $jwt}') || return
+    said=$(call_vault "$path/login" "$login") || case $said in
+        *"error: 4"*) refuse "Vault refuses the login at $path with the role $role: $(echo "$said" | grep '"errors"')" \
+            "Configure the Kubernetes auth method there, and create the role:" \
+            "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role" \
+            "It needs this policy:" "$POLICY" ;;
+        *) fail "Vault at $address cannot log the servers in: $(one_line "$(echo "$said" | grep -e '^curl' -e '"errors"')")" ;;
+    esac
+    token=$(pick "$said" .auth.client_token)
+}
+
+require_policy() {
+    local said lacking
+    said=$(call_vault sys/capabilities-self "$(pick "$NEEDED" '{paths: keys}')") ||
+        refuse "Vault does not tell the servers their capabilities." "Add Vault's policy default to their role."
+    lacking=$(pick "$said" --argjson needed "$NEEDED" '.data as $has
+        | [$needed | to_entries[] | select(.value - $has[.key] != []).key] | join(", ")') || return
+    [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault do not allow enough at $lacking." "Give the role this policy:" "$POLICY"
+}
+
+require_root() {
+    local path said
+    path=$(setting .RootPKIPath)
+    said=$(call_vault "$path/ca/pem")
+    case $said in *"BEGIN CERTIFICATE"*) ;; *) refuse "Vault has no root CA at $path." "Create one:" \
+        "vault secrets enable -path=$path -max-lease-ttl=87600h pki" \
+        "vault write $path/root/generate/internal common_name=Consul key_type=ec ttl=87600h" ;; esac
+}
+
+# Consul replaces the CA at this path after each election, so two clusters would break each other's certificates.
+require_own_intermediate() {
+    local path said owner own
+    path=$(setting .IntermediatePKIPath)
+    said=$(call_vault "$path/ca/pem") || refuse "Vault has no PKI secrets engine at $path." "Create it: vault secrets enable -path=$path pki"
+    owner=$(echo "$said" | sed -n '/^-----/!p' | tr -d '\n' | jq --raw-input --raw-output '@base64d | scan("spiffe://[0-9a-f-]+.consul")')
+    [ "$said" ] || return 0
+    own=$(ask 'connect/ca/roots?stale' '"spiffe://\(.TrustDomain)"' 2>/dev/null)
+    [ "$own" ] && [ "$own" = "$owner" ] || refuse "The CA at $path in Vault is not this cluster's${owner:+: it is for $owner}." \
+        "Consul would replace it. Set vaultCa.intermediatePkiPath to a new, empty secrets engine: vault secrets enable -path=PATH pki"
+}
+
+check() {
+    require_unsealed && log_in || return
+    trap 'call_vault auth/token/revoke-self {} >/dev/null' EXIT
+    require_policy && require_root && require_own_intermediate
+}
+
+main() {
+    address=$(setting .Address) ca_file=$(mktemp)
+    trap 'rm -f "$ca_file"' EXIT
+    printf '%s\n' "${VAULT_CACERT_BYTES-}" >"$ca_file"
+    retry "$TIMEOUT" "Vault is not ready" check
+}
+
+main

@@ -1,0 +1,64 @@
+"""Whether Vault can sign the mesh's certificates, and otherwise how long those of the proxies last."""
+
+import shlex
+from collections.abc import Iterator, Sequence
+from concurrent.futures import Executor
+from contextlib import suppress
+from datetime import UTC, datetime
+from functools import partial
+
+from consul_cluster.addons.mesh.names import MESH_LABELS
+from consul_cluster.addons.vault_ca import SCRIPTS
+from consul_cluster.addons.vault_ca.vault_access import check_environment, provider_config
+from consul_cluster.basics.identity import selector
+from consul_cluster.kubernetes.scripts import read_program
+from consul_cluster.operations.explain.facts import ask_envoy
+from consul_cluster.operations.recorded_clusters import RecordedCluster
+from consul_cluster.operations.server import Server
+from consul_cluster.operations.terminal import OperationError
+
+# Each takes a call of kubectl.
+_MOST_PROXIES = 48
+
+_CHECK = 'sh -c "$1" 2>&1 || true'
+
+
+def vault_problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
+    """Yield what keeps Vault from signing, if it is the declared CA. `server` must know a leader."""
+    vault = cluster.vault_ca
+    if not vault.is_on:
+        return
+    with suppress(OperationError):
+        live = server.call("connect/ca/configuration")["Config"]
+        if live | provider_config(vault) != live:
+            yield (
+                "The CA of the mesh is not that of vaultCa. Run pulumi up. If that changes nothing, run pulumi up "
+                f"--target-replace '**Job::{cluster.naming.acl}'"
+            )
+            return
+        variables = check_environment(cluster.naming, vault) | {"TIMEOUT": "0"}
+        exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+        said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
+        if cause := next((line for line in said.splitlines() if not line.endswith("after 0 s:")), ""):
+            namespaces = [*cluster.settings.get("meshNamespaces", ()), cluster.naming.namespace]
+            yield (
+                f"{cause.removesuffix('.')}. Until this is repaired, new pods may not be able to join the mesh. "
+                f"{_lifetime(server, namespaces, pool)}: docs/how-to/addons/vault-ca.md, While Vault is down"
+            )
+
+
+def _lifetime(server: Server, namespaces: Sequence[str], pool: Executor) -> str:
+    """Return a sentence about the certificate that ends first."""
+    pods = []
+    with suppress(OperationError):
+        pods = [pod for name in namespaces for pod in server.objects("pods", "-n", name, selector(MESH_LABELS))]
+    answers = pool.map(partial(ask_envoy, server, path="certs"), pods[:_MOST_PROXIES])
+    chains = ([leaf for each in answer["certificates"] for leaf in each["cert_chain"]] for answer in answers if answer)
+    ends = [min(datetime.fromisoformat(leaf["expiration_time"]) for leaf in chain) for chain in chains if chain]
+    if not ends:
+        return "No proxy says how long its certificate lasts"
+    hours = (min(ends) - datetime.now(UTC)).total_seconds() / 3600
+    return (
+        f"The certificates of running proxies last until {min(ends):%F %H:%M} UTC or longer, which is {hours:.1f} h "
+        f"from now ({len(ends)} of {len(pods)} proxies answered)"
+    )

@@ -1,0 +1,346 @@
+"""Vault as the CA of the mesh, by docs/how-to/addons/vault-ca.md. Each test continues where the last one has ended.
+
+This Vault stores its data in the same Consul, which is the hardest case. A plain Consul is a peer.
+"""
+
+import json
+import re
+import time
+from datetime import UTC, datetime
+
+import pytest
+
+from consul_cluster.addons.vault_ca import SCRIPTS
+from consul_cluster.addons.vault_ca.settings import VaultCa
+from consul_cluster.addons.vault_ca.vault_access import check_environment, policy, trust
+from consul_cluster.all_settings import Settings
+from consul_cluster.basics.naming import Naming
+from consul_cluster.kubernetes.scripts import read_program
+from tests.support.add_ons import added
+from tests.support.applications import account, application
+from tests.support.consul import Consul, server_names, wait_for
+from tests.support.faults import Scene, every_node_powered_off
+from tests.support.gateways import tls_secret
+from tests.support.mesh import (
+    CURL,
+    STORES,
+    envoy_metrics,
+    no_call_fails,
+    one_of,
+    prepare,
+    roll_out,
+    running_stores,
+    settings_of,
+    wait_for_answers,
+    with_mesh,
+)
+from tests.support.operations import consul_cluster
+from tests.support.other_consul import check_both_ways, connect, peer_settings, running_other_consul
+from tests.support.pods import IDLE, pod, running
+from tests.support.program_pages import Page
+from tests.support.program_pods import apply, named
+from tests.support.stack import PROJECT_DIR, Stack
+from tools import toolchain
+from tools.devcluster import faults
+
+PAGE = PROJECT_DIR / "docs/how-to/addons/vault-ca.md"
+AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, TRUST = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)[:6]
+
+HOST = "vault.vault.svc"
+TLS = tls_secret("tls", HOST)
+VAULT_CA = settings_of(PAGE.name)["vaultCa"] | {"caCertificate": TLS["stringData"]["ca.crt"]}
+NAMING = Naming("consul", "consul")
+
+
+class Vault:
+    """One Vault in the namespace `vault`, with the configuration of docs/how-to/programs/vault.md, and TLS."""
+
+    def __init__(self, stack):
+        self.namespace, outputs = Consul(stack.kubeconfig, "vault"), stack.outputs()
+        files = 'tls_cert_file = "/tls/tls.crt"\ntls_key_file = "/tls/tls.key"'
+        config = Page("vault").files["vault.hcl"].replace("tls_disable = true", files)
+        volumes = {
+            "/consul": {"secret": {"secretName": "consul"}},
+            "/tls": {"secret": {"secretName": "tls"}},
+            "/config": {"configMap": {"name": "config"}},
+            "/usr/bin/vault": {"hostPath": {"path": str(toolchain.part_folder("vault") / "bin/vault")}},
+        }
+        variables = {
+            "CONSUL_HTTP_TOKEN_FILE": "/consul/token",
+            "VAULT_API_ADDR": f"https://{HOST}:8200",
+            "VAULT_ADDR": "https://127.0.0.1:8200",
+            "VAULT_TLS_SERVER_NAME": HOST,
+            "VAULT_CACERT": "/tls/ca.crt",
+            "HOME": "/",
+        }
+        command = ["vault", "server", "-config=/config/vault.hcl"]
+        self.pod = pod("vault", command, labels={"app": "vault"}, env=variables, volumes=volumes)
+        self.pod["spec"] |= {"serviceAccountName": "vault", "automountServiceAccountToken": True}
+        secret = {"ca.pem": outputs["caCertificate"], "token": outputs["accessTokens"]["vault"]}
+        service = named("Service", "vault", spec={"selector": {"app": "vault"}, "ports": [{"port": 8200}]})
+        objects = [
+            named("Secret", "consul", stringData=secret),
+            named("ConfigMap", "config", data={"vault.hcl": config}),
+        ]
+        apply(self.namespace, named("Namespace", "vault"), account("vault"), TLS, *objects, service, self.pod)
+        reviewer = ("--clusterrole=system:auth-delegator", "--serviceaccount=vault:vault")
+        self.namespace.kubectl("create", "clusterrolebinding", "vault", *reviewer)
+        init = ("vault", "operator", "init", "-key-shares=1", "-key-threshold=1", "-format=json")
+        self._keys = json.loads(wait_for("Vault", lambda: self.namespace.run("vault", *init), 120))
+        self.unseal()
+
+    def run(self, script):
+        with_token = f"read -r VAULT_TOKEN; export VAULT_TOKEN\n{script}"
+        return self.namespace.run("vault", "sh", "-ec", with_token, stdin=f"{self._keys['root_token']}\n")
+
+    def unseal(self):
+        command, key = ("vault", "write", "sys/unseal", "key=-"), self._keys["unseal_keys_b64"][0]
+        wait_for("Vault", lambda: self.namespace.run("vault", *command, stdin=key), 300)
+        wait_for("an active Vault", lambda: self.run("vault secrets list"), 180)
+
+    def restart(self):
+        self.namespace.kubectl("delete", "pod", "vault")
+        apply(self.namespace, self.pod)
+        self.unseal()
+
+
+@pytest.fixture(scope="module")
+def mesh(cluster):
+    return prepare(cluster)
+
+
+@pytest.fixture(scope="module")
+def stack(cluster, mesh, tmp_path_factory):
+    stack = Stack(tmp_path_factory.mktemp("new"), "new", cluster.kubeconfig)
+    plain = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"], "clientReplicas": 2}
+    settings = with_mesh(plain | Page("vault").settings, store=["caller", "old/legacy"])
+    stack.configure(peer_settings(cluster) | settings | {"gatewayPods": {"replicas": 1}})
+    stack.up()
+    return stack
+
+
+@pytest.fixture
+def consul(stack):
+    return Consul(stack.kubeconfig, "consul", stack.outputs()["managementToken"])
+
+
+@pytest.fixture(scope="module")
+def vault(stack):
+    return Vault(stack)
+
+
+@pytest.fixture(scope="module")
+def old(cluster, stack, tmp_path_factory):
+    with running_other_consul(cluster) as old:
+        connect(stack, old, tmp_path_factory.mktemp("peering"))
+        yield old
+
+
+@pytest.fixture(scope="module", autouse=True)
+def applications(stack, mesh):
+    upstreams = ",".join([*(f"{name}:{port}" for port, name in STORES.items()), "legacy:7000"])
+    caller = application("caller", IDLE, mesh="true", upstreams=upstreams)
+    with running_stores(mesh, 1), running(mesh, account("caller"), caller):
+        wait_for_answers(mesh)
+        yield
+
+
+def use(stack, **changes):
+    stack.configure(stack.settings | {"vaultCa": VAULT_CA | changes})
+
+
+def provider(consul):
+    return consul.api("connect/ca/configuration")["Provider"]
+
+
+def wait_for_certificate_of(issuer, mesh):
+    """Wait until `store` presents a certificate whose chain names this issuer. The request then fails."""
+
+    def issuers():
+        url = f"https://{one_of(mesh, 'store')['status']['podIP']}:20000"
+        printed = mesh.run("caller", *CURL, "--insecure", "--write-out", "%{certs}", url, check=False)
+        found = re.findall("^Issuer:(.*)", printed, re.MULTILINE)
+        # The first of several further certificates is that in which the old CA has signed the new root.
+        assert re.search(issuer, found[-1] if ".vault." in found[0] else found[0]), found
+        return found
+
+    wait_for(f"a certificate of {issuer}", issuers, 120)
+
+
+def status(stack):
+    return " ".join(consul_cluster(stack, "status", stack.name, check=None).split())
+
+
+def check_new_pods_join(stack, mesh):
+    """Check that Consul signs certificates, which it tries again at most 256 s after it has failed."""
+    name = f"new-{int(time.time())}"
+    apply(mesh, account(name), application(name, IDLE, mesh="true"))
+    mesh.kubectl("wait", "--for=condition=Ready", "--timeout=330s", f"pod/{name}", timeout=340)
+    mesh.kubectl("delete", "pod", name, "--wait=false")
+    wait_for_answers(mesh)
+
+
+def test_an_update_without_a_role_prints_the_role_and_the_policy(stack, consul, vault):
+    agents = consul.uids()
+    vault.run(AUTH)
+    use(stack)
+    printed = stack.refused()
+    assert "Vault refuses the login at auth/kubernetes with the role consul" in printed
+    assert ROLE.strip() in printed
+    assert " ".join(POLICY.splitlines()[1:-1]) in printed
+    assert (consul.uids(), provider(consul)) == (agents, "consul")
+
+
+def test_the_check_names_each_step_that_is_missing(consul, vault):
+    def check(**changes):
+        wanted = VaultCa.model_validate(VAULT_CA | changes)
+        variables = check_environment(NAMING, wanted) | trust(wanted) | {"TIMEOUT": "0"}
+        arguments = [f"{name}={value}" for name, value in variables.items()]
+        program = read_program(SCRIPTS / "check_vault.sh")
+        printed = consul.run("check", "env", *arguments, "sh", "-c", program, check=False)
+        assert not re.search(r"hvs\.|eyJ", printed), "a token"
+        return printed
+
+    servers = {"CONSUL_HTTP_ADDR": "https://consul.consul.svc:8501", "CONSUL_CACERT": "/tls/ca.pem"}
+    volumes = {"/tls": {"secret": {"secretName": "consul"}}}
+    made = pod("check", IDLE, labels=NAMING.workload_labels("consul-vault-check"), env=servers, volumes=volumes)
+    made["spec"] |= {"serviceAccountName": "consul", "automountServiceAccountToken": True}
+    with running(consul, made):
+        wait_for("NetworkPolicy", lambda: "is not trusted" in check(caCertificate=""))
+        assert "does not answer" in check(address="https://none.vault.svc:8200")
+        assert "refuses the login at auth/other" in check(authPath="other")
+        vault.run(ROLE + re.sub(".*sign-self-issued.*\n", "", POLICY))
+        assert "do not allow enough at connect-root/root/sign-self-issued." in check()
+        vault.run(POLICY)
+        assert ROOT in check()
+        vault.run(ROOT)
+        assert INTERMEDIATE in check()
+        vault.run(INTERMEDIATE)
+        assert check() == ""
+        other = "spiffe://11111111-2222-3333-4444-555555555555.consul"
+        vault.run(f"vault write connect-dc1/root/generate/internal common_name=other uri_sans={other}")
+        assert f"is not this cluster's: it is for {other}" in check()
+        vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
+
+
+def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh, old):
+    check_both_ways(mesh, old)
+    with no_call_fails(mesh):
+        stack.up()
+        wait_for_certificate_of("CN ?= ?Consul$", mesh)
+        roll_out(mesh)
+    check_both_ways(mesh, old)
+    assert provider(consul) == "vault"
+    assert not re.search(r"hvs\.\w{20}", stack.pulumi("stack", "export", "--show-secrets").stdout)
+    assert "Token" not in consul.api("connect/ca/configuration")["Config"]
+    stack.preview("--expect-no-changes")
+    wait_for("no problems", lambda: "No problems" in status(stack))
+
+
+def test_the_alert_reads_a_metric_that_proxies_have(stack, mesh):
+    (alert,) = [each for each in added(Settings(**stack.settings)).alerts if "Vault" in str(each)]
+    (metric,) = re.findall(r"envoy_\w+", alert["expr"])
+    metrics = envoy_metrics(mesh, "caller")
+    ends = [int(end) for end in re.findall(f"^{metric}{{.* ([0-9]+)$", metrics, re.MULTILINE)]
+    assert ends, re.findall(".*expiration.*", metrics)
+    # The certificate of the built-in CA was issued first, so a stale series would end earlier than this one.
+    certificates = mesh.run(
+        "caller", *CURL, "--insecure", "--write-out", "%{certs}", "https://caller:20000", check=False
+    )
+    own = datetime.strptime(re.findall("Expire date:(.*) GMT", certificates)[0], "%b %d %H:%M:%S %Y")
+    assert min(ends) == own.replace(tzinfo=UTC).timestamp()
+
+
+def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
+    vault.run("vault operator seal")
+    with no_call_fails(mesh):
+        consul.kubectl("delete", "pod", consul.leader(), "consul-client-0")
+        consul.wait_healthy(clients=2)
+        consul.consul("kv", "put", "while/sealed", "works", pod="consul-client-0")
+        assert consul.api("kv/while/sealed?consistent")
+        assert consul.run("consul-client-0", "sh", "-c", "nslookup -port=8600 consul.service.consul 127.0.0.1")
+        # An update that restarts all agents needs no Vault.
+        stack.configure(stack.settings | {"logLevel": "debug"})
+        stack.up()
+    hours = re.search(r"is sealed\. .* which is ([0-9.]+) h from now \((\d) of \2 proxies", status(stack))
+    assert hours, status(stack)
+    assert 71 < float(hours[1]) <= 72
+    vault.unseal()
+    check_new_pods_join(stack, mesh)
+
+
+def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):
+    faults.freeze(cluster, "vault", "vault")
+    try:
+        consul.lead(min(server_names(3) - {consul.leader()}))
+        wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"), 45)
+    finally:
+        faults.thaw(cluster, "vault", "vault")
+
+
+def test_everything_starts_after_a_power_failure(cluster, stack, consul, mesh, vault):
+    every_node_powered_off(Scene.now(cluster, stack, consul))
+    consul.wait_healthy(clients=2, seconds=300)
+    vault.unseal()
+    check_new_pods_join(stack, mesh)
+
+
+def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
+    consul_cluster(stack, "snapshot", stack.name, tmp_path / "vault.snap")
+    consul_cluster(stack, "restore", stack.name, tmp_path / "vault.snap", "--yes")
+    vault.restart()
+    check_new_pods_join(stack, mesh)
+    assert provider(consul) == "vault"
+
+
+def test_the_root_changes_only_together_with_the_intermediate(stack, mesh, vault):
+    """The new root has an RSA key, and an outside CA has signed it."""
+    paths = {"rootPkiPath": "second-root", "intermediatePkiPath": "second-dc1"}
+    both = "\n".join(policy(VaultCa.model_validate(VAULT_CA | each)) for each in ({}, paths))
+    vault.run(f"""
+vault policy write consul - <<EOF\n{both}\nEOF
+for path in company second-root second-dc1; do vault secrets enable -path=$path -max-lease-ttl=87600h pki; done
+vault write company/root/generate/internal common_name=Company ttl=87600h
+vault write -field=csr second-root/intermediate/generate/internal common_name=Second |
+    vault write -field=certificate company/root/sign-intermediate csr=- format=pem_bundle ttl=43800h |
+    vault write second-root/intermediate/set-signed certificate=-
+""")
+    use(stack, rootPkiPath="second-root")
+    assert "so intermediatePkiPath must change too" in stack.refused()
+    use(stack, **paths)
+    with no_call_fails(mesh):
+        stack.up()
+        wait_for_certificate_of("Second|Company", mesh)
+
+
+def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
+    plain = {key: value for key, value in stack.settings.items() if key != "vaultCa"}
+    with stack.configured(plain):
+        assert "Vault is still the CA of the mesh" in stack.refused()
+    with no_call_fails(mesh):
+        stack.configure(stack.settings | {"vaultCa": stack.settings["vaultCa"] | {"enabled": False}})
+        stack.up()
+        wait_for_certificate_of(r"\.consul\.ca\.", mesh)
+        stack.configure(plain)
+        stack.up()
+    assert provider(consul) == "consul"
+    check_both_ways(mesh, old)
+    stack.preview("--expect-no-changes")
+
+
+def test_all_data_is_lost_and_restored(stack, consul, mesh, vault, tmp_path):
+    use(stack)
+    stack.up()
+    snapshot = tmp_path / "last.snap"
+    consul_cluster(stack, "snapshot", stack.name, snapshot)
+    for server in server_names(3):
+        consul.run(server, "sh", "-c", "rm -r /consul/data/*")
+    consul.kubectl("delete", "pods", *server_names(3), "--force", "--grace-period=0")
+    wait_for("empty servers", lambda: all("has no data" in consul.kubectl("logs", each) for each in server_names(3)))
+    options = ("--yes", "--snapshot", snapshot, "--config-file", stack.settings_file)
+    assert "The CA of the mesh has not changed" in consul_cluster(stack, "recover", stack.name, *options, check=False)
+    consul_cluster(stack, "restore", stack.name, snapshot, "--yes")
+    vault.restart()
+    stack.up()
+    check_new_pods_join(stack, mesh)
+    assert (provider(consul), consul.consul("kv", "get", "while/sealed")) == ("vault", "works\n")
