@@ -114,7 +114,7 @@ def stack(cluster, mesh, tmp_path_factory):
     stack = Stack(tmp_path_factory.mktemp("new"), "new", cluster.kubeconfig)
     plain = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"], "clientReplicas": 2}
     settings = with_mesh(plain | Page("vault").settings, store=["caller", "old/legacy"])
-    stack.configure(peer_settings(cluster) | settings | {"gatewayPods": {"replicas": 1}})
+    stack.configure(peer_settings(cluster) | settings | {"gatewayPods": {"mesh": {"replicas": 1}}})
     stack.up()
     return stack
 

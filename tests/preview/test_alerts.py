@@ -18,6 +18,7 @@ from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from tests.support.add_ons import alerts_of
+from tests.support.mesh import settings_of
 from tools import toolchain
 
 RECORDINGS = Path(__file__).parent / "recordings"
@@ -204,6 +205,19 @@ def test_an_alert_describes_what_it_found(
     }
     test = {"eval_time": f"{minute}m", "alertname": alert, "exp_alerts": [fired]}
     recording.check(tmp_path, alert_rule_test=[test])
+
+
+def test_an_alert_says_how_long_the_certificates_of_proxies_last(tmp_path):
+    """tests/e2e/test_vault_ca.py checks that Envoy has this metric."""
+    recording = Recording("healthy", vault_ca=settings_of("vault-ca.md")["vaultCa"], **MESH)
+    (rule,) = [rule for rule in recording.rules["rules"] if rule["alert"] == "ConsulProxyCertificateNotRenewed"]
+    series = 'envoy_listener_ssl_certificate_expiration_unix_time_seconds{namespace="shop"}'
+    recording.series = [{"series": series, "values": f"{7 * 3600 + 600}x200"}]
+    summary = rule["annotations"]["summary"].replace("{{ $value | humanizeDuration }}", "6h 50m 0s")
+    fired = {"exp_labels": rule["labels"], "exp_annotations": rule["annotations"] | {"summary": summary}}
+    times = {"9m": [], "20m": [fired]}
+    tests = [{"eval_time": time, "alertname": rule["alert"], "exp_alerts": each} for time, each in times.items()]
+    recording.check(tmp_path, alert_rule_test=tests)
 
 
 def test_each_alert_fires_on_a_recording() -> None:

@@ -36,11 +36,16 @@ _REQUIRED = {"environment": "development", "storageClass": "standard"}
 
 _STORAGE_GUESS = "Check the name with kubectl get storageclass. Leave storageClass out if the stack has storageNodes"
 
-# Keys of Consul's configuration for the features that stay out, and the chart's value for each.
+# Keys of Consul's configuration for the features that stay out or have a setting, and the advice for each.
 _UNSUPPORTED = {
-    **dict.fromkeys(("ca_provider", "ca_config"), "global.secretsBackend"),
-    **dict.fromkeys(("retry_join_wan", "primary_gateways", "primary_datacenter"), "global.federation"),
-    "enable_mesh_gateway_wan_federation": "global.federation",
+    **dict.fromkeys(
+        ("ca_provider", "ca_config"),
+        "for Vault, set vaultCa (docs/how-to/addons/vault-ca.md); for other options, use consul connect ca set-config",
+    ),
+    **dict.fromkeys(
+        ("retry_join_wan", "primary_gateways", "primary_datacenter", "enable_mesh_gateway_wan_federation"),
+        counterpart("global.federation").advice,
+    ),
 }
 
 # The lists that grow with the number of services. Their items do not depend on each other.
@@ -123,7 +128,7 @@ def _unfit(settings: Tree) -> str:
     """Return why no stack can have a part, and what to do; or an empty string."""
     for keys, _ in leaves(settings):
         for key in _UNSUPPORTED.keys() & keys:
-            return counterpart(_UNSUPPORTED[key]).advice
+            return _UNSUPPORTED[key]
     if any(secrets_in(settings)):
         return "the value looks like a secret: the stack has its own tokens and keys; mount others with extraVolumes"
     return ""

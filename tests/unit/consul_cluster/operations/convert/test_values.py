@@ -71,8 +71,8 @@ def test_values_become_settings(values: str, settings: dict[str, Any]) -> None:
         ("server: {replicas: 1}", "3, 5 or 7"),
         (INGRESS, "production"),
         ("ui: {service: {type: LoadBalancer}}", "closed in production"),
-        ("global: {secretsBackend: {vault: {enabled: true}}}", "Vault is not supported"),
-        ("localConfig: {connect: {ca_config: {address: x}}}", "Vault is not supported"),
+        ("global: {secretsBackend: {vault: {enabled: true}}}", "not in Vault"),
+        ("localConfig: {connect: {ca_config: {address: x}}}", "for Vault, set vaultCa"),
         ("global: {federation: {enabled: true}}", "WAN federation is not supported"),
         ("localConfig: {retry_join_wan: [a]}", "WAN federation is not supported"),
         ("server: {annotations: 'a: {{ .Release.Name }}'}", "template"),
@@ -277,3 +277,49 @@ def test_a_low_memory_limit_is_named(path: str, limit: object, named: str) -> No
     result = Converted(nested(path.split("."), {"limits": {"memory": limit}}))
     assert named in result.printed if named else "far below" not in result.printed
     assert result.to_do == ""
+
+
+VAULT = """
+global:
+  secretsBackend:
+    vault:
+      enabled: true
+      consulServerRole: consul-server
+      ca: {secretName: vault-ca, secretKey: tls.crt}
+      connectCA:
+        address: https://vault.vault:8200
+        authMethodPath: k8s
+        rootPKIPath: connect_root/
+        intermediatePKIPath: dc1/connect_inter/
+        additionalConfig: |
+          {}
+"""
+
+
+def test_the_values_for_vault_as_the_ca_become_the_setting():
+    result = Converted(VAULT)
+    assert result.config["vaultCa"] == {
+        "address": "https://vault.vault:8200",
+        "role": "consul-server",
+        "rootPkiPath": "connect_root/",
+        "intermediatePkiPath": "dc1/connect_inter/",
+        "authPath": "k8s",
+    }
+    assert "two clusters cannot share this path" in result.to_do
+    assert "vaultCa.caCertificate" in result.to_do
+    assert "additionalConfig" not in result.to_do
+
+
+@pytest.mark.parametrize(
+    ("old", "new", "to_do"),
+    [
+        ("enabled: true", "enabled: false", ""),
+        ("address: https://vault.vault:8200", "address: ''", "not in Vault"),
+        ("consulServerRole: consul-server", "", "it lacks role"),
+        ("https://vault.vault:8200", "'{{ .Values.vault }}'", "a URL without a path"),
+    ],
+)
+def test_incomplete_values_for_vault_are_left_out(old, new, to_do):
+    result = Converted(VAULT.replace(old, new))
+    assert "vaultCa" not in result.config
+    assert to_do in result.to_do if to_do else not result.to_do

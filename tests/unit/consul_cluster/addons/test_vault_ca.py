@@ -1,0 +1,115 @@
+"""The setting `vaultCa`, what it changes in the cluster, and when it may be removed."""
+
+import json
+
+import pytest
+
+from consul_cluster.addons.vault_ca.settings import VaultCa
+from consul_cluster.addons.vault_ca.vault_access import policy
+from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.changes.record import Mark, Record
+from consul_cluster.changes.update import Update
+from consul_cluster.settings import SettingsError
+from tests.support.add_ons import added
+from tests.support.gateways import tls_secret
+from tests.support.graph import EVERYTHING, declare, development, production
+from tests.support.mesh import settings_of
+from tests.support.parsed_settings import assert_refused, parse
+from tests.support.stack import PROJECT_DIR
+
+VAULT = settings_of("vault-ca.md")["vaultCa"]
+PEM = tls_secret("tls", "vault")["stringData"]
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        {"address": "vault:8200"},
+        {"address": "https://vault:8200/v1"},
+        {"address": "https://vault:99999"},
+        {"address": ""},
+        {"role": ""},
+        {"role": "a b"},
+        {"rootPkiPath": "../sys"},
+        {"intermediatePkiPath": "/connect-root/"},
+        {"authPath": "/"},
+        {"caCertificate": "vault-ca.pem"},
+        {"token": "secret"},
+    ],
+    ids=str,
+)
+def test_an_invalid_value_is_one_error(changes):
+    assert_refused({}, "vaultCa", json.dumps(VAULT | changes))
+
+
+def test_a_private_key_is_refused_and_not_shown():
+    with pytest.raises(SettingsError, match="without a private key") as raised:
+        parse({"vaultCa": json.dumps(VAULT | {"caCertificate": PEM["tls.crt"] + PEM["tls.key"]})})
+    assert PEM["tls.key"].splitlines()[1] not in str(raised.value)
+
+
+def test_values_as_people_type_them_work_like_the_clean_form():
+    typed = {"address": " https://Vault.vault.svc:8200/", "rootPkiPath": "/connect-root/", "enabled": "True"}
+    assert parse({"vaultCa": json.dumps(VAULT | typed)}).vault_ca == VaultCa.model_validate(VAULT)
+
+
+@pytest.mark.parametrize(
+    ("others", "address", "reason"),
+    [
+        ({"acl_enabled": False}, "https://vault", "set aclEnabled"),
+        ({"server_config": {"connect": {"enabled": False}}}, "https://vault", "turns off the service mesh"),
+        ({key: EVERYTHING[key] for key in ("outside_agents", "server_addresses")}, "https://vault", "outsideAgents"),
+        ({"environment": "production"}, "http://vault", "use https"),
+    ],
+)
+def test_what_cannot_be_made_safe_is_refused(others, address, reason):
+    with pytest.raises(SettingsError, match=reason):
+        development(vault_ca=VAULT | {"address": address}, **others)
+
+
+def test_a_gateway_of_the_same_mesh_is_refused():
+    (problem,) = added(development(vault_ca=VAULT | {"address": "https://consul-door-gateway.consul"})).problems
+    assert "cannot start without Vault" in problem.reason
+
+
+@pytest.mark.parametrize(("recorded", "refused"), [({}, True), ({"vaultCaEnabled": True}, False)])
+def test_the_setting_is_not_added_in_an_update_that_runs_the_acl_job_first(recorded, refused):
+    update = Update(Record(recorded, Mark()), prepares=True)
+    assert bool(added(development(vault_ca=VAULT), update).problems) == refused
+
+
+@pytest.mark.parametrize(
+    ("enabled", "in_vault", "refused"),
+    [(True, False, False), (False, True, True), (True, KubectlError("no"), True), (False, KubectlError("no"), False)],
+)
+def test_the_removal_depends_on_the_running_ca_or_else_on_the_record(enabled, in_vault, refused):
+    (inquiry,) = added(development(), Update(Record({"vaultCaEnabled": enabled}, Mark()))).inquiries
+    assert bool([*inquiry.judge([in_vault])]) == refused
+
+
+def test_only_the_servers_and_the_check_can_log_in():
+    declared = declare(production(vault_ca=VAULT | {"caCertificate": PEM["ca.crt"]}))
+    with_token = {
+        name
+        for name, inputs in declared.inputs.items()
+        if "serviceAccountToken" in json.dumps(inputs, default=str).replace("automountServiceAccountToken", "")
+    }
+    assert with_token == {"StatefulSet consul", "Job consul-vault-check"}
+    for name in with_token:
+        pod = declared.inputs[name]["spec"]["template"]["spec"]
+        assert pod["serviceAccountName"] == "consul"
+        assert {"name": "VAULT_CACERT_BYTES", "value": PEM["ca.crt"].strip()} in pod["containers"][0]["env"]
+
+
+def test_clients_need_no_certificate_of_the_mesh():
+    client = json.loads(declare(production(vault_ca=VAULT)).of_kind("ConfigMap")["consul"]["data"]["client.json"])
+    assert client["auto_encrypt"] == {"tls": False}
+    assert client["tls"]["internal_rpc"] == client["tls"]["https"] | {"verify_server_hostname": True}
+
+
+def test_an_update_that_repairs_the_cluster_does_not_wait_for_vault():
+    assert "consul-vault-check" not in declare(production(vault_ca=VAULT, allow_degraded=True)).of_kind("Job")
+
+
+def test_the_manual_has_the_policy_that_the_update_prints():
+    assert policy(VaultCa.model_validate(VAULT)) in (PROJECT_DIR / "docs/how-to/addons/vault-ca.md").read_text()
