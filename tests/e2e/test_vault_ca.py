@@ -35,7 +35,7 @@ from tests.support.mesh import (
     with_mesh,
 )
 from tests.support.operations import consul_cluster
-from tests.support.other_consul import check_both_ways, connect, peer_settings, running_other_consul
+from tests.support.other_consul import check_both_ways, connect, follow, peer_settings, running_other_consul
 from tests.support.pods import IDLE, pod, running
 from tests.support.program_pages import Page
 from tests.support.program_pods import apply, named
@@ -44,7 +44,7 @@ from tools import toolchain
 from tools.devcluster import faults
 
 PAGE = PROJECT_DIR / "docs/how-to/addons/vault-ca.md"
-AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, TRUST = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)[:6]
+AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, _, FORCE = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
 
 HOST = "vault.vault.svc"
 TLS = tls_secret("tls", HOST)
@@ -149,6 +149,10 @@ def use(stack, **changes):
     stack.configure(stack.settings | {"vaultCa": VAULT_CA | changes})
 
 
+def without_vault(stack):
+    return {key: value for key, value in stack.settings.items() if key != "vaultCa"}
+
+
 def provider(consul):
     return consul.api("connect/ca/configuration")["Provider"]
 
@@ -171,7 +175,7 @@ def status(stack):
     return " ".join(consul_cluster(stack, "status", stack.name, check=None).split())
 
 
-def check_new_pods_join(stack, mesh):
+def check_new_pods_join(mesh):
     """Check that Consul signs certificates, which it tries again at most 256 s after it has failed."""
     name = f"new-{int(time.time())}"
     apply(mesh, account(name), application(name, IDLE, mesh="true"))
@@ -266,7 +270,7 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
     assert hours, status(stack)
     assert 71 < float(hours[1]) <= 72
     vault.unseal()
-    check_new_pods_join(stack, mesh)
+    check_new_pods_join(mesh)
 
 
 def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):
@@ -282,14 +286,14 @@ def test_everything_starts_after_a_power_failure(cluster, stack, consul, mesh, v
     every_node_powered_off(Scene.now(cluster, stack, consul))
     consul.wait_healthy(clients=2, seconds=300)
     vault.unseal()
-    check_new_pods_join(stack, mesh)
+    check_new_pods_join(mesh)
 
 
 def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
     consul_cluster(stack, "snapshot", stack.name, tmp_path / "vault.snap")
     consul_cluster(stack, "restore", stack.name, tmp_path / "vault.snap", "--yes")
     vault.restart()
-    check_new_pods_join(stack, mesh)
+    check_new_pods_join(mesh)
     assert provider(consul) == "vault"
 
 
@@ -314,7 +318,7 @@ vault write -field=csr second-root/intermediate/generate/internal common_name=Se
 
 
 def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
-    plain = {key: value for key, value in stack.settings.items() if key != "vaultCa"}
+    plain = without_vault(stack)
     with stack.configured(plain):
         assert "Vault is still the CA of the mesh" in stack.refused()
     with no_call_fails(mesh):
@@ -342,5 +346,18 @@ def test_all_data_is_lost_and_restored(stack, consul, mesh, vault, tmp_path):
     consul_cluster(stack, "restore", stack.name, snapshot, "--yes")
     vault.restart()
     stack.up()
-    check_new_pods_join(stack, mesh)
+    check_new_pods_join(mesh)
     assert (provider(consul), consul.consul("kv", "get", "while/sealed")) == ("vault", "works\n")
+
+
+def test_the_mesh_leaves_a_vault_that_is_lost(stack, consul, mesh, vault, tmp_path):
+    vault.namespace.kubectl("delete", "pod", "vault")
+    # A new leader has never logged in.
+    consul.lead(min(server_names(3) - {consul.leader(), "consul-0"}))
+    wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"))
+    follow(stack, f"{FORCE.strip()} || true", tmp_path)
+    consul.wait_healthy(clients=2)
+    stack.configure(without_vault(stack))
+    stack.up()
+    check_new_pods_join(mesh)
+    assert provider(consul) == "consul"

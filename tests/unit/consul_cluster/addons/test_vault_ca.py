@@ -4,9 +4,11 @@ import json
 
 import pytest
 
+from consul_cluster.addons.vault_ca.add_on import VaultAsCa
 from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.addons.vault_ca.vault_access import policy
 from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import Mark, Record
 from consul_cluster.changes.update import Update
 from consul_cluster.settings import SettingsError
@@ -56,9 +58,9 @@ def test_values_as_people_type_them_work_like_the_clean_form():
 @pytest.mark.parametrize(
     ("others", "address", "reason"),
     [
-        ({"acl_enabled": False}, "https://vault", "set aclEnabled"),
+        ({"acl_enabled": False}, "https://vault", "without ACLs"),
         ({"server_config": {"connect": {"enabled": False}}}, "https://vault", "turns off the service mesh"),
-        ({key: EVERYTHING[key] for key in ("outside_agents", "server_addresses")}, "https://vault", "outsideAgents"),
+        ({key: EVERYTHING[key] for key in ("outside_agents", "server_addresses")}, "https://vault", "agents outside"),
         ({"environment": "production"}, "http://vault", "use https"),
     ],
 )
@@ -83,7 +85,8 @@ def test_the_setting_is_not_added_in_an_update_that_runs_the_acl_job_first(recor
     [(True, False, False), (False, True, True), (True, KubectlError("no"), True), (False, KubectlError("no"), False)],
 )
 def test_the_removal_depends_on_the_running_ca_or_else_on_the_record(enabled, in_vault, refused):
-    (inquiry,) = added(development(), Update(Record({"vaultCaEnabled": enabled}, Mark()))).inquiries
+    update = Update(Record({"vaultCaEnabled": enabled}, Mark()))
+    (inquiry,) = VaultAsCa().contribute(Naming("consul", "consul"), development(), update).inquiries
     assert bool([*inquiry.judge([in_vault])]) == refused
 
 
