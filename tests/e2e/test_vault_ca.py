@@ -6,10 +6,11 @@ This Vault stores its data in the same Consul, which is the hardest case. A plai
 import json
 import re
 import time
-from datetime import UTC, datetime
+from datetime import datetime
 
 import pytest
 
+from consul_cluster.addons.catalog.names import RUN_DIR
 from consul_cluster.addons.vault_ca import SCRIPTS
 from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.addons.vault_ca.vault_access import check_environment, policy, trust
@@ -138,8 +139,8 @@ def old(cluster, stack, tmp_path_factory):
 
 @pytest.fixture(scope="module", autouse=True)
 def applications(stack, mesh):
-    upstreams = ",".join([*(f"{name}:{port}" for port, name in STORES.items()), "legacy:7000"])
-    caller = application("caller", IDLE, mesh="true", upstreams=upstreams)
+    upstreams = ",".join(f"{name}:{port}" for port, name in STORES.items())
+    caller = application("caller", IDLE, mesh=upstreams, upstreams="legacy:7000")
     with running_stores(mesh, 1), running(mesh, account("caller"), caller):
         wait_for_answers(mesh)
         yield
@@ -243,16 +244,15 @@ def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh, o
 
 def test_the_alert_reads_a_metric_that_proxies_have(stack, mesh):
     (alert,) = [each for each in added(Settings(**stack.settings)).alerts if "Vault" in str(each)]
-    (metric,) = re.findall(r"envoy_\w+", alert["expr"])
-    metrics = envoy_metrics(mesh, "caller")
-    ends = [int(end) for end in re.findall(f"^{metric}{{.* ([0-9]+)$", metrics, re.MULTILINE)]
-    assert ends, re.findall(".*expiration.*", metrics)
-    # The certificate of the built-in CA was issued first, so a stale series would end earlier than this one.
-    certificates = mesh.run(
-        "caller", *CURL, "--insecure", "--write-out", "%{certs}", "https://caller:20000", check=False
+    ((metric, name),) = re.findall(r'(envoy_\w+){envoy_tls_certificate=~"(.*?)"', alert["expr"])
+    found = re.findall(
+        f'^{metric}{{envoy_tls_certificate="({name})",.* ([0-9]+)$', envoy_metrics(mesh, "caller"), re.MULTILINE
     )
-    own = datetime.strptime(re.findall("Expire date:(.*) GMT", certificates)[0], "%b %d %H:%M:%S %Y")
-    assert min(ends) == own.replace(tzinfo=UTC).timestamp()
+    # `caller` has had a certificate of the built-in CA, whose series must be gone.
+    admin = ("--container=consul-register", "--", *CURL, "--unix-socket", f"{RUN_DIR}/admin.sock", "envoy/certs")
+    chains = (each["cert_chain"] for each in json.loads(mesh.kubectl("exec", "caller", *admin))["certificates"])
+    ends = {datetime.fromisoformat(leaf["expiration_time"]).timestamp() for chain in chains for leaf in chain}
+    assert [int(end) for _, end in found] == [max(ends)]
 
 
 def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
@@ -271,6 +271,7 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
     assert 71 < float(hours[1]) <= 72
     vault.unseal()
     check_new_pods_join(mesh)
+    wait_for("the peer", lambda: "No problems" in status(stack), 300)
 
 
 def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):

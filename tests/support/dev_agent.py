@@ -7,7 +7,7 @@ import socket
 import ssl
 import subprocess
 from collections.abc import Generator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -23,8 +23,16 @@ TOKEN = str(uuid4())
 
 
 def free_ports(count: int) -> list[int]:
-    with ExitStack() as stack:
-        return [stack.enter_context(socket.create_server(("127.0.0.1", 0))).getsockname()[1] for _ in range(count)]
+    """Return ports that the kernel gives to nobody else for a minute, but at which a server can listen.
+
+    Each is left in the state TIME_WAIT. Otherwise another test could get it before the server has started.
+    """
+    ports = []
+    for _ in range(count):
+        with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
+            server.accept()[0].close()
+            ports.append(server.getsockname()[1])
+    return ports
 
 
 @dataclass(frozen=True)
@@ -82,12 +90,14 @@ def dev_agent(folder: Path, grpc_port: int = -1, **stanzas: object) -> Generator
     api = httpx.Client(base_url=f"http://127.0.0.1:{ports['http']}/v1/", headers={"X-Consul-Token": TOKEN})
 
     def is_ready() -> bool:
+        if process.poll() is not None:
+            raise RuntimeError(f"Consul has ended: {(folder / 'consul.log').read_text()[-2000:]}")
         try:
             return api.delete("config/service-intentions/none").is_success
         except httpx.TransportError:
             return False
 
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL) as process, api:
+    with (folder / "consul.log").open("w") as log, subprocess.Popen(command, stdout=log) as process, api:
         try:
             wait_for("leader", is_ready)
             yield DevAgent(api, folder, process)

@@ -125,12 +125,13 @@ def _judge_removal(settings: Settings, update: Update, answers: Sequence[bool | 
 
 
 def _expiry_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
-    metric = "envoy_listener_ssl_certificate_expiration_unix_time_seconds"
+    # Envoy has the same metric for CAs, and for the certificates that users give to gateways.
+    labels = f'envoy_tls_certificate=~"unnamed_cert_.*", namespace=~"{"|".join(settings.envoy_namespaces)}"'
+    end = f"min(envoy_listener_ssl_certificate_expiration_unix_time_seconds{{{labels}}})"
     return alert_rule(
         naming,
         "ConsulProxyCertificateNotRenewed",
-        f'min({metric}{{namespace=~"{"|".join(settings.envoy_namespaces)}"}}) - time() '
-        f"< {_OVERDUE_HOURS * HOUR_SECONDS}",
+        f"{end} - time() < {_OVERDUE_HOURS * HOUR_SECONDS}",
         minutes=5,
         severity="critical",
         summary="Vault has not renewed the certificates of the mesh; the first ends in {{ $value | humanizeDuration }}",

@@ -52,13 +52,13 @@ def _lifetime(server: Server, namespaces: Sequence[str], pool: Executor) -> str:
     pods = []
     with suppress(OperationError):
         pods = [pod for name in namespaces for pod in server.objects("pods", "-n", name, selector(MESH_LABELS))]
-    answers = pool.map(partial(ask_envoy, server, path="certs"), pods[:_MOST_PROXIES])
-    chains = ([leaf for each in answer["certificates"] for leaf in each["cert_chain"]] for answer in answers if answer)
-    ends = [min(datetime.fromisoformat(leaf["expiration_time"]) for leaf in chain) for chain in chains if chain]
+    answers = [*filter(None, pool.map(partial(ask_envoy, server, path="certs"), pods[:_MOST_PROXIES]))]
+    leaves = (leaf for answer in answers for each in answer["certificates"] for leaf in each["cert_chain"])
+    ends = [datetime.fromisoformat(leaf["expiration_time"]) for leaf in leaves]
     if not ends:
         return "No proxy says how long its certificate lasts"
     hours = (min(ends) - datetime.now(UTC)).total_seconds() / 3600
     return (
         f"The certificates of running proxies last until {min(ends):%F %H:%M} UTC or longer, which is {hours:.1f} h "
-        f"from now ({len(ends)} of {len(pods)} proxies answered)"
+        f"from now ({len(answers)} of {len(pods)} proxies answered)"
     )
