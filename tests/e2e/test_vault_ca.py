@@ -298,24 +298,25 @@ def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
     assert provider(consul) == "vault"
 
 
+def add_engines(vault, *places):
+    """Create two empty secrets engines, and give the servers the policy for them and for further places."""
+    rules = "\n".join(policy(VaultCa.model_validate(VAULT_CA | place)) for place in places)
+    vault.run(f"vault policy write consul - <<EOF\n{rules}\nEOF")
+    for path in places[0].values():
+        vault.run(f"vault secrets enable -path={path} -max-lease-ttl=87600h pki")
+
+
 def test_the_root_changes_only_together_with_the_intermediate(stack, mesh, vault):
-    """The new root has an RSA key, and an outside CA has signed it."""
-    paths = {"rootPkiPath": "second-root", "intermediatePkiPath": "second-dc1"}
-    both = "\n".join(policy(VaultCa.model_validate(VAULT_CA | each)) for each in ({}, paths))
-    vault.run(f"""
-vault policy write consul - <<EOF\n{both}\nEOF
-for path in company second-root second-dc1; do vault secrets enable -path=$path -max-lease-ttl=87600h pki; done
-vault write company/root/generate/internal common_name=Company ttl=87600h
-vault write -field=csr second-root/intermediate/generate/internal common_name=Second |
-    vault write -field=certificate company/root/sign-intermediate csr=- format=pem_bundle ttl=43800h |
-    vault write second-root/intermediate/set-signed certificate=-
-""")
-    use(stack, rootPkiPath="second-root")
+    """The new root has an RSA key."""
+    paths = {"rootPkiPath": "company", "intermediatePkiPath": "company-dc1"}
+    add_engines(vault, paths, {})
+    vault.run("vault write company/root/generate/internal common_name=Company ttl=87600h")
+    use(stack, rootPkiPath="company")
     assert "so intermediatePkiPath must change too" in stack.refused()
     use(stack, **paths)
     with no_call_fails(mesh):
         stack.up()
-        wait_for_certificate_of("Second|Company", mesh)
+        wait_for_certificate_of("Company", mesh)
 
 
 def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
@@ -333,9 +334,21 @@ def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
     stack.preview("--expect-no-changes")
 
 
+def test_the_mesh_moves_to_a_ca_that_another_has_signed(stack, mesh, vault):
+    paths = {"rootPkiPath": "team", "intermediatePkiPath": "team-dc1"}
+    add_engines(vault, paths)
+    vault.run("""
+        vault write -field=csr team/intermediate/generate/internal common_name=Team |
+            vault write -field=certificate company/root/sign-intermediate csr=- format=pem_bundle ttl=43800h |
+            vault write team/intermediate/set-signed certificate=-
+    """)
+    use(stack, **paths)
+    with no_call_fails(mesh):
+        stack.up()
+        wait_for_certificate_of("Team", mesh)
+
+
 def test_all_data_is_lost_and_restored(stack, consul, mesh, vault, tmp_path):
-    use(stack)
-    stack.up()
     snapshot = tmp_path / "last.snap"
     consul_cluster(stack, "snapshot", stack.name, snapshot)
     for server in server_names(3):

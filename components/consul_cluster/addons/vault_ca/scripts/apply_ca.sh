@@ -25,7 +25,7 @@ apply() {
 
 main() {
     retry "$STEP_TIMEOUT" "The CA of the mesh has not changed" apply && return
-    echo "A change of the CA needs a Vault that is unsealed: docs/how-to/addons/vault-ca.md, If an update fails"
+    echo "The old CA still signs: docs/how-to/addons/vault-ca.md, If an update fails"
     exit "$REFUSED"
 }
 
