@@ -176,6 +176,11 @@ def status(stack):
     return " ".join(consul_cluster(stack, "status", stack.name, check=None).split())
 
 
+def elect_another(consul):
+    """A new leader tries Vault at once."""
+    consul.lead(min(server_names(3) - {consul.leader()}))
+
+
 def check_new_pods_join(mesh):
     """Check that Consul signs certificates, which it tries again at most 256 s after it has failed."""
     name = f"new-{int(time.time())}"
@@ -266,9 +271,9 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
         # An update that restarts all agents needs no Vault.
         stack.configure(stack.settings | {"logLevel": "debug"})
         stack.up()
-    hours = re.search(r"is sealed\. .* which is ([0-9.]+) h from now \((\d) of \2 proxies", status(stack))
+    hours = re.search(r"is sealed\. .* (\d) of \1 proxies have answered, .* expires in ([0-9.]+) h", status(stack))
     assert hours, status(stack)
-    assert 71 < float(hours[1]) <= 72
+    assert 71 < float(hours[2]) <= 72
     vault.unseal()
     check_new_pods_join(mesh)
     wait_for("the peer", lambda: "No problems" in status(stack), 300)
@@ -277,7 +282,7 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
 def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):
     faults.freeze(cluster, "vault", "vault")
     try:
-        consul.lead(min(server_names(3) - {consul.leader()}))
+        elect_another(consul)
         wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"), 45)
     finally:
         faults.thaw(cluster, "vault", "vault")
@@ -294,6 +299,7 @@ def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
     consul_cluster(stack, "snapshot", stack.name, tmp_path / "vault.snap")
     consul_cluster(stack, "restore", stack.name, tmp_path / "vault.snap", "--yes")
     vault.restart()
+    elect_another(consul)
     check_new_pods_join(mesh)
     assert provider(consul) == "vault"
 
@@ -356,10 +362,13 @@ def test_all_data_is_lost_and_restored(stack, consul, mesh, vault, tmp_path):
     consul.kubectl("delete", "pods", *server_names(3), "--force", "--grace-period=0")
     wait_for("empty servers", lambda: all("has no data" in consul.kubectl("logs", each) for each in server_names(3)))
     options = ("--yes", "--snapshot", snapshot, "--config-file", stack.settings_file)
-    assert "The CA of the mesh has not changed" in consul_cluster(stack, "recover", stack.name, *options, check=False)
+    printed = consul_cluster(stack, "recover", stack.name, *options, check=False)
+    assert "The CA of the mesh has not changed" in printed
+    assert f"run consul-cluster restore {stack.name} {snapshot}" in " ".join(printed.split())
     consul_cluster(stack, "restore", stack.name, snapshot, "--yes")
     vault.restart()
     stack.up()
+    elect_another(consul)
     check_new_pods_join(mesh)
     assert (provider(consul), consul.consul("kv", "get", "while/sealed")) == ("vault", "works\n")
 
@@ -369,7 +378,15 @@ def test_the_mesh_leaves_a_vault_that_is_lost(stack, consul, mesh, vault, tmp_pa
     # A new leader has never logged in.
     consul.lead(min(server_names(3) - {consul.leader(), "consul-0"}))
     wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"))
-    follow(stack, f"{FORCE.strip()} || true", tmp_path)
+    restarts = consul.restarts()
+    stack.configure(stack.settings | {"vaultCa": stack.settings["vaultCa"] | {"enabled": False}})
+    assert "The CA of the mesh has not changed" in stack.refused()
+    assert consul.restarts() == restarts
+    wait_for(
+        "the built-in CA",
+        lambda: follow(stack, f"{FORCE.strip()} || true", tmp_path) or provider(consul) == "consul",
+        120,
+    )
     consul.wait_healthy(clients=2)
     stack.configure(without_vault(stack))
     stack.up()

@@ -70,7 +70,7 @@ class RecordedCluster:
 
     @property
     def vault_ca(self) -> VaultCa:
-        """Return the setting `vaultCa`. If it is a secret, the state hides it, and it counts as empty."""
+        """Return the setting `vaultCa`. It can be a secret, which the state hides, only if it has no address."""
         given = self.settings.get("vaultCa", {})
         return VaultCa.model_validate(given if "address" in given else {})
 

@@ -157,9 +157,8 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
         minutes=5,
         severity="warning",
         summary=f"the CA by which the servers sign the clients' certificates {ends}",
-        action="Create a new root CA in Vault, and change both paths in vaultCa."
-        if settings.vault_ca.is_on
-        else "Rotate it: `consul connect ca set-config` with another key type or length.",
+        action="Rotate it: `consul connect ca set-config` with another key type or length. With Vault as the CA, "
+        "create a new root there, and change both paths in vaultCa.",
         page="commands/connect/ca",
     )
 

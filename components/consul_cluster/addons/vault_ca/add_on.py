@@ -37,6 +37,11 @@ _CHECK_SECONDS = 30
 # The key of the record with `vaultCa.enabled`. It is missing if the servers had no access to Vault.
 _ENABLED = "vaultCaEnabled"
 
+# The key of the record with all ports that Vault has had. The old address signs until the CA has changed.
+_PORTS = "vaultCaPorts"
+
+_UNCHECKED = "allowDegraded is true: the update does not check Vault, and does not change the CA of the mesh"
+
 # NetworkPolicies see the port of Vault's pods, not that of their Service.
 _VAULT_PORT = 8200
 
@@ -62,16 +67,19 @@ class VaultAsCa(AddOn):
             question = Question("the CA of the mesh", _is_in_vault, (naming,))
             return Contribution(inquiries=[Inquiry([question], partial(_judge_removal, settings, update))])
         wanted = json.dumps(provider_config(vault) if vault.enabled else None)
+        step = AclStep("vault_ca", SCRIPTS / "apply_ca.sh", {"VAULT": wanted})
+        ports = sorted({_VAULT_PORT, port_of(vault.address), *map(int, update.last.values.get(_PORTS, ()))})
         return Contribution(
             problems=[*_problems(naming, settings, update)],
             workloads=[naming.of(_CHECK)],
-            connections=[*_connections(naming, settings)],
-            acl_steps=[AclStep("vault_ca", SCRIPTS / "apply_ca.sh", {"VAULT": wanted})],
+            warnings=[_UNCHECKED] if settings.allow_degraded else [],
+            connections=[*_connections(naming, ports)],
+            acl_steps=[] if settings.allow_degraded else [step],
             server_environment=trust(vault),
             server_volumes={ACCOUNT_DIR: _ACCOUNT},
             clients_use_own_certificate=True,
-            alerts=[_expiry_alert(naming, settings)] if settings.envoy_namespaces else [],
-            record={_ENABLED: vault.enabled},
+            alerts=[_expiry_alert(naming, settings)] if vault.enabled and settings.envoy_namespaces else [],
+            record={_ENABLED: vault.enabled, _PORTS: ports},
         )
 
     def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
@@ -94,6 +102,8 @@ def _problems(naming: Naming, settings: Settings, update: Update) -> Iterator[Pr
     address = settings.vault_ca.address
     if re.search(rf"//{naming.name}-[a-z0-9-]+-gateway\b", address):
         reason = "a gateway of this mesh cannot start without Vault: use an address outside the mesh"
+    elif "vaultCa" in settings.secrets:
+        reason = "it has no secret, and consul-cluster must read it from the state: set it without --secret"
     elif update.prepares and _ENABLED not in update.last.values:
         # The ACL Job would run before the servers have their access to Vault.
         reason = "this update also changes tokens or the version of Consul: add vaultCa in an update of its own"
@@ -102,9 +112,9 @@ def _problems(naming: Naming, settings: Settings, update: Update) -> Iterator[Pr
     yield settings.problem("vault_ca", address, reason, ".address")._replace(allowed="")
 
 
-def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
+def _connections(naming: Naming, ports: Sequence[int]) -> Iterator[Connection]:
     servers, check = agent_pods(naming, SERVER), workload_pods(naming, naming.of(_CHECK))
-    yield servers + check, ANYBODY, tcp(*sorted({port_of(settings.vault_ca.address), _VAULT_PORT}))
+    yield servers + check, ANYBODY, tcp(*ports)
     yield check, servers, tcp(HTTPS_PORT)
 
 
@@ -134,7 +144,7 @@ def _expiry_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
         f"{end} - time() < {_OVERDUE_HOURS * HOUR_SECONDS}",
         minutes=5,
         severity="critical",
-        summary="Vault has not renewed the certificates of the mesh; the first ends in {{ $value | humanizeDuration }}",
+        summary="Vault has not renewed the proxies' certificates; one expires in {{ $value | humanizeDuration }}",
         action="Run `consul-cluster status`, which says why. Unseal Vault, or repair the servers' role in it.",
         page="docs/secure-mesh/certificate/vault",
     )

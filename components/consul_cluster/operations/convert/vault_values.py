@@ -19,8 +19,8 @@ _BY_HAND = {
     "connectCA.intermediatePKIPath": "two clusters cannot share this path: give the stack a new secrets engine, and "
     "bind the role to its servers' ServiceAccount (docs/how-to/addons/vault-ca.md)",
     "ca.secretName": "the stack does not read this Secret: copy its certificate to vaultCa.caCertificate",
-    "connectCA.additionalConfig": "vaultCa has no further options: set the certificates' lifetimes with consul connect "
-    "ca set-config",
+    "connectCA.additionalConfig": "vaultCa has no further options, and none for Vault's namespaces: set the "
+    "certificates' lifetimes and key types with consul connect ca set-config",
     "vaultNamespace": "the namespaces of Vault Enterprise are not supported: use paths in the root namespace",
 }
 
@@ -31,9 +31,10 @@ def vault_outcomes(origin: Carried, vault: Tree) -> Iterator[Outcome]:
     def value(path: str) -> str:
         return text_at(vault, *path.split(".")).strip().removeprefix("{}").strip()
 
-    yield Note(origin.source, origin.key, counterpart(origin.key).advice)
     # With one of these empty, the chart uses the built-in CA.
-    if not all(value(path) for key, path in _KEYS.items() if key not in ("role", "authPath")):
+    is_ca = all(value(path) for key, path in _KEYS.items() if key not in ("role", "authPath"))
+    yield Note(origin.source, origin.key, counterpart(origin.key).advice, needs_action=not is_ca)
+    if not is_ca:
         return
     settings = {"vaultCa": {key: value(path) for key, path in _KEYS.items() if value(path)}}
     yield origin._replace(key=f"{origin.key}.vault.connectCA", settings=settings)

@@ -64,7 +64,11 @@ def form_cluster(
     # trust Consul's own CA of the new cluster.
     server.kubectl("delete", "configmap", naming.formed, "--ignore-not-found")
     _restart_agents(server)
-    run_in_terminal(["pulumi", "up", *(["--yes"] if yes else []), *update])
+    try:
+        run_in_terminal(["pulumi", "up", *(["--yes"] if yes else []), *update])
+    except OperationError as error:
+        rest = f"The new cluster has no data yet. To restore it, run consul-cluster restore {stack} {snapshot}"
+        raise OperationError(f"{error}\n{rest}" if snapshot else str(error)) from None
     if not snapshot:
         return "The cluster has no data"
     with tempfile.TemporaryDirectory() as folder:

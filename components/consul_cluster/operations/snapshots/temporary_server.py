@@ -81,7 +81,8 @@ def registrations_in(temporary: Server, vault: VaultCa, running: Server | None =
             raise OperationError(
                 f"The snapshot cannot be restored; nothing was changed. Its CA provider is {provider}; "
                 "allowed: consul, or the address and both paths of vaultCa. This cluster would have no access to that "
-                "CA, or would replace the certificate with which another cluster signs. If the old cluster runs, "
+                "CA, or would replace the certificate with which another cluster signs. If the old cluster is gone, "
+                "set vaultCa to its address and paths: docs/how-to/addons/vault-ca.md, Restore a snapshot. If it runs, "
                 "switch it to the built-in CA with consul connect ca set-config, and save a new snapshot. Or restore "
                 "only keys, with consul-cluster restore --prefix: docs/how-to/migration.md, If the snapshot cannot be "
                 "restored"

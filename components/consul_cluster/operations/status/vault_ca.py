@@ -25,30 +25,33 @@ _CHECK = 'sh -c "$1" 2>&1 || true'
 
 def vault_problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
     """Yield what keeps Vault from signing, if it is the declared CA. `server` must know a leader."""
-    vault = cluster.vault_ca
-    if not vault.is_on:
+    try:
+        yield from _problems(server, cluster, pool) if cluster.vault_ca.is_on else ()
+    except OperationError as error:
+        yield f"Vault, the CA of the mesh, could not be checked: {error}"
+
+
+def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
+    live = server.call("connect/ca/configuration")["Config"]
+    if live | provider_config(cluster.vault_ca) != live:
+        yield (
+            "The CA of the mesh is not that of vaultCa. Run pulumi up without allowDegraded. If that changes nothing, "
+            f"run pulumi up --target-replace '**Job::{cluster.naming.acl}'"
+        )
         return
-    with suppress(OperationError):
-        live = server.call("connect/ca/configuration")["Config"]
-        if live | provider_config(vault) != live:
-            yield (
-                "The CA of the mesh is not that of vaultCa. Run pulumi up. If that changes nothing, run pulumi up "
-                f"--target-replace '**Job::{cluster.naming.acl}'"
-            )
-            return
-        variables = check_environment(cluster.naming, vault) | {"TIMEOUT": "0"}
-        exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
-        said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
-        if cause := next((line for line in said.splitlines() if not line.endswith("after 0 s:")), ""):
-            namespaces = [*cluster.settings.get("meshNamespaces", ()), cluster.naming.namespace]
-            yield (
-                f"{cause.removesuffix('.')}. Until this is repaired, new pods may not be able to join the mesh. "
-                f"{_lifetime(server, namespaces, pool)}: docs/how-to/addons/vault-ca.md, While Vault is down"
-            )
+    variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
+    exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+    said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
+    if cause := next((line for line in said.splitlines() if not line.endswith("after 0 s:")), ""):
+        namespaces = [*cluster.settings.get("meshNamespaces", ()), cluster.naming.namespace]
+        yield (
+            f"{cause.removesuffix('.')}. Until this is repaired, new pods may not be able to join the mesh. "
+            f"{_lifetime(server, namespaces, pool)}: docs/how-to/addons/vault-ca.md, While Vault is down"
+        )
 
 
 def _lifetime(server: Server, namespaces: Sequence[str], pool: Executor) -> str:
-    """Return a sentence about the certificate that ends first."""
+    """Return a sentence about the certificate that expires first."""
     pods = []
     with suppress(OperationError):
         pods = [pod for name in namespaces for pod in server.objects("pods", "-n", name, selector(MESH_LABELS))]
@@ -58,7 +61,6 @@ def _lifetime(server: Server, namespaces: Sequence[str], pool: Executor) -> str:
     if not ends:
         return "No proxy says how long its certificate lasts"
     hours = (min(ends) - datetime.now(UTC)).total_seconds() / 3600
-    return (
-        f"The certificates of running proxies last until {min(ends):%F %H:%M} UTC or longer, which is {hours:.1f} h "
-        f"from now ({len(answers)} of {len(pods)} proxies answered)"
-    )
+    when = f"expires in {hours:.1f} h" if hours > 0 else "has expired"
+    asked = f"{len(answers)} of {len(pods)} proxies have answered"
+    return f"{asked}, and their first certificate {when}, at {min(ends):%F %H:%M} UTC"

@@ -110,8 +110,17 @@ def test_clients_need_no_certificate_of_the_mesh():
     assert client["tls"]["internal_rpc"] == client["tls"]["https"] | {"verify_server_hostname": True}
 
 
-def test_an_update_that_repairs_the_cluster_does_not_wait_for_vault():
-    assert "consul-vault-check" not in declare(production(vault_ca=VAULT, allow_degraded=True)).of_kind("Job")
+def test_an_update_that_repairs_the_cluster_neither_checks_vault_nor_changes_the_ca():
+    settings = production(vault_ca=VAULT, allow_degraded=True)
+    assert "consul-vault-check" not in declare(settings).of_kind("Job")
+    assert added(settings).acl_steps == ()
+    assert "does not change the CA" in added(settings).warnings[0]
+
+
+def test_the_port_of_an_earlier_address_stays_open():
+    first = added(development(vault_ca=VAULT | {"address": "https://vault"}))
+    second = added(development(vault_ca=VAULT | {"address": "https://vault:1"}), Update(Record(first.record)))
+    assert [port["port"] for port in second.connections[0][2]] == [1, 443, 8200]
 
 
 def test_the_manual_has_the_policy_that_the_update_prints():

@@ -12,15 +12,31 @@ CHANGE='(env.VAULT | fromjson) as $vault | select(if $vault then .Provider != "v
     | {Provider: (if $vault then "vault" else "consul" end),
        Config: (.Config | with_entries(select(.key | test("cert_?ttl$|^csr_?max|^private_?key_?(type|bits)$"; "i"))) + $vault)}'
 
+# `is LIVE CONDITION`: the condition gets the configuration of the running provider, and the declared one as $vault.
+is() { holds "$1" "(env.VAULT | fromjson) as \$vault | .Provider == \"vault\" and (.Config | $2)"; }
+
+# `configure JSON`: a request that has crashed the leader must not be repeated.
+configure() {
+    local said
+    said=$(send PUT connect/ca/configuration "$1" --max-time 40 2>&1) && return
+    echo "$said"
+    case $said in *EOF* | *"Empty reply"*) return "$REFUSED" ;; *) return 1 ;; esac
+}
+
+# `log_in_again LIVE`: a leader that has not logged in to Vault crashes when Vault is to sign a new root (CrossSignCA in Consul's
+# agent/connect/ca/provider_vault.go). Any change of the configuration makes it log in, or fail safely.
+log_in_again() { configure "$(pick "$1" '{Provider, Config: (.Config + {LoggedInAt: (now | todate)})}')"; }
+
 apply() {
     local live change
     choose_management_token && live=$(call connect/ca/configuration) && change=$(pick "$live" "$CHANGE") || return
-    if holds "$live" '(env.VAULT | fromjson) as $vault | .Config | $vault != null and .Address == $vault.Address
-        and .IntermediatePKIPath == $vault.IntermediatePKIPath and .RootPKIPath != $vault.RootPKIPath'; then
+    [ "$change" ] || return 0
+    if is "$live" '.Address == $vault.Address and .IntermediatePKIPath == $vault.IntermediatePKIPath and .RootPKIPath != $vault.RootPKIPath'; then
         echo "vaultCa.rootPkiPath changes, so intermediatePkiPath must change too: if the move failed, Consul would have replaced the CA that signs."
         return "$REFUSED"
     fi
-    [ -z "$change" ] || send PUT connect/ca/configuration "$change" --max-time 40
+    ! is "$live" '.RootPKIPath != $vault.RootPKIPath' || log_in_again "$live" || return
+    configure "$change"
 }
 
 main() {

@@ -8,6 +8,7 @@ set -u
 . library.sh
 
 REFUSED=3
+WITHOUT_VAULT='To update the cluster without Vault, set allowDegraded.'
 token=''
 
 refuse() { printf '%s\n' "$@"; exit "$REFUSED"; }
@@ -24,35 +25,43 @@ call_vault() {
         curl --silent --show-error --fail-with-body --location --noproxy '*' --max-time 10 --header @- "$@" 2>&1; } 3<&0
 }
 
+# `give_up ANSWER LINE…`: refuse with these lines if Vault has refused a request. Other errors may pass.
+give_up() {
+    local answer="$1"
+    shift
+    case $answer in
+        '' | *"error: 4"*) refuse "$@" ;;
+        *) fail "A request to Vault at $address has failed: $(one_line "$(echo "$answer" | grep -e '^curl' -e '"errors"')")" ;;
+    esac
+}
+
 require_unsealed() {
     local said
     said=$(call_vault sys/seal-status) || case $? in
         60) refuse "The certificate of Vault at $address is not trusted: $(echo "$said" | head -n 1)" \
             "Set vaultCa.caCertificate to the CA that signed it, and use an address that the certificate names." ;;
         *) fail "Vault at $address does not answer: $(echo "$said" | head -n 1)" \
-            "Start it, and let it accept the servers' connections. If it stores its data in this Consul, add vaultCa only when it runs." ;;
+            "Start it, and let it accept the servers' connections. If it stores its data in this Consul, add vaultCa only when it runs." \
+            "$WITHOUT_VAULT" ;;
     esac
-    holds "$said" '.sealed == false' 2>/dev/null || fail "Vault at $address is sealed." "Unseal it."
+    holds "$said" '.sealed == false' 2>/dev/null || fail "Vault at $address is sealed." "Unseal it." "$WITHOUT_VAULT"
 }
 
 log_in() {
     local role path login said
     role=$(setting .AuthMethod.Params.role) path=auth/$(setting .AuthMethod.MountPath)
     login=$(jq --null-input --arg role "$role" --rawfile jwt "$ACCOUNT_DIR/token" '{$role, $jwt}') || return
-    said=$(call_vault "$path/login" "$login") || case $said in
-        *"error: 4"*) refuse "Vault refuses the login at $path with the role $role: $(echo "$said" | grep '"errors"')" \
-            "Configure the Kubernetes auth method there, and create the role:" \
-            "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role" \
-            "It needs this policy:" "$POLICY" ;;
-        *) fail "Vault at $address cannot log the servers in: $(one_line "$(echo "$said" | grep -e '^curl' -e '"errors"')")" ;;
-    esac
+    said=$(call_vault "$path/login" "$login") || give_up "$said" "Vault refuses the login at $path with the role $role: $(echo "$said" | grep '"errors"')" \
+        "Configure the Kubernetes auth method there, and create the role:" \
+        "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role" \
+        "It needs this policy:" "$POLICY"
     token=$(pick "$said" .auth.client_token)
 }
 
 require_policy() {
     local said lacking
     said=$(call_vault sys/capabilities-self "$(pick "$NEEDED" '{paths: keys}')") ||
-        refuse "Vault does not tell the servers their capabilities." "Add Vault's policy default to their role."
+        give_up "$said" "Vault does not tell the servers their capabilities." "Add Vault's policy default to their role."
     lacking=$(pick "$said" --argjson needed "$NEEDED" '.data as $has
         | [$needed | to_entries[] | select(.value - $has[.key] != []).key] | join(", ")') || return
     [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault do not allow enough at $lacking." "Give the role this policy:" "$POLICY"
@@ -62,21 +71,23 @@ require_root() {
     local path said
     path=$(setting .RootPKIPath)
     said=$(call_vault "$path/ca/pem")
-    case $said in *"BEGIN CERTIFICATE"*) ;; *) refuse "Vault has no root CA at $path." "Create one:" \
+    case $said in *"BEGIN CERTIFICATE"*) ;; *) give_up "$said" "Vault has no root CA at $path." "Create one:" \
         "vault secrets enable -path=$path -max-lease-ttl=87600h pki" \
         "vault write $path/root/generate/internal common_name=Consul key_type=ec ttl=87600h" ;; esac
 }
 
 # Consul replaces the CA at this path after each election, so two clusters would break each other's certificates.
 require_own_intermediate() {
-    local path said owner own
+    local path said owner own remedy
     path=$(setting .IntermediatePKIPath)
-    said=$(call_vault "$path/ca/pem") || refuse "Vault has no PKI secrets engine at $path." "Create it: vault secrets enable -path=$path pki"
-    owner=$(echo "$said" | sed -n '/^-----/!p' | tr -d '\n' | jq --raw-input --raw-output '@base64d | scan("spiffe://[0-9a-f-]+.consul")')
+    said=$(call_vault "$path/ca/pem") || give_up "$said" "Vault has no PKI secrets engine at $path." "Create it: vault secrets enable -path=$path pki"
     [ "$said" ] || return 0
-    own=$(ask 'connect/ca/roots?stale' '"spiffe://\(.TrustDomain)"' 2>/dev/null)
-    [ "$own" ] && [ "$own" = "$owner" ] || refuse "The CA at $path in Vault is not this cluster's${owner:+: it is for $owner}." \
-        "Consul would replace it. Set vaultCa.intermediatePkiPath to a new, empty secrets engine: vault secrets enable -path=PATH pki"
+    owner=$(echo "$said" | sed '/^-----/d' | tr -d '\n' | jq --raw-input --raw-output '@base64d | scan("spiffe://[0-9a-f-]+.consul")')
+    remedy="If another cluster uses it, set vaultCa.intermediatePkiPath to a new secrets engine. If that cluster is gone, empty this one:
+vault secrets disable $path && vault secrets enable -path=$path pki"
+    own=$(ask 'connect/ca/roots?stale' '"spiffe://\(.TrustDomain)"' 2>/dev/null) ||
+        fail "Vault has a CA at $path, and no server says whether it is this cluster's." "$remedy"
+    [ "$own" = "$owner" ] || refuse "The CA at $path in Vault is not this cluster's${owner:+: it is for $owner}." "$remedy"
 }
 
 check() {

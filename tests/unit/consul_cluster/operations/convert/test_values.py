@@ -308,6 +308,7 @@ def test_the_values_for_vault_as_the_ca_become_the_setting():
     assert "two clusters cannot share this path" in result.to_do
     assert "vaultCa.caCertificate" in result.to_do
     assert "additionalConfig" not in result.to_do
+    assert "not in Vault" not in result.to_do
 
 
 @pytest.mark.parametrize(
