@@ -87,7 +87,7 @@ class Contribution:
     server_volumes: Mapping[str, VolumeArgsDict] = field(default_factory=dict[str, VolumeArgsDict])
     """Volumes that the servers read, by their paths."""
     clients_use_own_certificate: bool = False
-    """Whether clients use the certificate of their API also for RPC, and so start without the CA of the mesh."""
+    """Whether clients use the certificate of their API also for RPC, instead of one that the servers issue."""
     agent_annotations: Mapping[str, str] = field(default_factory=dict[str, str])
     agent_hooks: Mapping[str, Path] = field(default_factory=dict[str, Path])
     """Programs for the agents' containers, by `client-start.ADD_ON` or `server-stop.ADD_ON`. They restart no agent."""

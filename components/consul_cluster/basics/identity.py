@@ -41,6 +41,9 @@ LOGOUT = "logout"
 DNS_NAMESPACE = "kube-system"
 """The namespace of Kubernetes' DNS."""
 
+ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount"
+"""Where Kubernetes mounts the token of a pod's ServiceAccount, and its own CA certificate."""
+
 
 def selector(labels: Mapping[str, str]) -> str:
     """Return kubectl's option that selects the objects with these labels."""

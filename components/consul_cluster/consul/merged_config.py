@@ -46,7 +46,10 @@ _CA_OPTIONS = (
     *("private_key_bits", "private_key_type", "root_cert_ttl", "rotation_period", "skip_validate"),
 )
 
-_CHANGE_CA = "For Vault, set vaultCa. To tune the CA of a running cluster, use consul connect ca set-config"
+_CHANGE_CA = (
+    "For Vault, see docs/how-to/addons/vault-ca.md. To tune the CA of a running cluster, use consul connect ca "
+    "set-config"
+)
 
 # Stanzas of which this program owns every key, except the cipher suites. Old keys such as acl_datacenter are in `acl`.
 _OWNED_STANZAS = re.compile(r"acl(_|\.$)|(addresses|ports|raft_logstore)\.|tls\.\w+\.(?!tls_cipher_suites\b)")

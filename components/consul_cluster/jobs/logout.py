@@ -5,13 +5,12 @@ import pulumi
 from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.basics.identity import LOGOUT
+from consul_cluster.basics.identity import ACCOUNT_DIR, LOGOUT
 from consul_cluster.consul.acl_tokens import LOGIN_DESCRIPTION
 from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.jobs.script_job import Script, create_cron_job
 from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.kubernetes.pod import ACCOUNT_DIR
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces
 

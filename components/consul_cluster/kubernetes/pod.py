@@ -42,9 +42,6 @@ CONTAINER_SECURITY: SecurityContextArgsDict = {
 # Lets a pod listen at ports below 1024 without a capability. Pod Security `restricted` allows it.
 FIRST_UNPRIVILEGED_PORT = {"name": "net.ipv4.ip_unprivileged_port_start", "value": "0"}
 
-# Where Kubernetes mounts the token of a pod's ServiceAccount, and its own CA certificate.
-ACCOUNT_DIR = "/var/run/secrets/kubernetes.io/serviceaccount"
-
 # Readable by the owner and by the group, which is the pod's fsGroup.
 FILE_MODE = 0o440
 

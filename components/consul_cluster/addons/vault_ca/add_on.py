@@ -16,7 +16,7 @@ from consul_cluster.addons.vault_ca import SCRIPTS
 from consul_cluster.addons.vault_ca.vault_access import check_environment, provider_config, trust
 from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.identity import ACCOUNT_DIR, SERVER
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
@@ -24,7 +24,7 @@ from consul_cluster.consul.agent_config import HTTPS_PORT, OWN_URL
 from consul_cluster.contribution import AclStep, Contribution, Inquiry, Question
 from consul_cluster.jobs.script_job import Script, create_job
 from consul_cluster.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
-from consul_cluster.kubernetes.pod import ACCOUNT_DIR, FILE_MODE
+from consul_cluster.kubernetes.pod import FILE_MODE
 from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.live.agent_shell import in_agent
 from consul_cluster.phases import Foundation

@@ -7,8 +7,8 @@ import json
 from typing import Any
 
 from consul_cluster.addons.vault_ca.settings import VaultCa
+from consul_cluster.basics.identity import ACCOUNT_DIR
 from consul_cluster.basics.naming import Naming
-from consul_cluster.kubernetes.pod import ACCOUNT_DIR
 
 
 def provider_config(vault: VaultCa) -> dict[str, Any]:

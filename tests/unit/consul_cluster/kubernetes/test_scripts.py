@@ -13,6 +13,7 @@ from consul_cluster import mesh_sidecar
 from consul_cluster.kubernetes.scripts import LIBRARY, in_sequence, read_program, with_library, without_comments
 from tests.support.graph import EVERYTHING, declare, development, stash
 from tests.support.image import run_in_image
+from tests.support.mesh import settings_of
 from tests.support.scripts import write_program
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
@@ -84,7 +85,8 @@ def test_its_inputs_stand_at_its_top(program: Path) -> None:
 def test_every_pod_has_its_program_without_comments() -> None:
     inputs = declare(development(**EVERYTHING)).inputs
     turned_off = declare(development(), stash("consul", inputs["Stash consul"]["input"])).inputs
-    texts = "".join(strings([inputs, turned_off]))
+    with_vault = declare(development(**settings_of("vault-ca.md"))).inputs
+    texts = "".join(strings([inputs, turned_off, with_vault]))
     texts += "".join(strings(json.loads(inputs["ConfigMap consul-registration"]["data"]["patch"])))
     texts += "".join(strings(mesh_sidecar(namespace="consul", image="consul", transparent=True).init_containers))
     assert [program.name for program in PROGRAMS if read_program(program) not in texts] == []
