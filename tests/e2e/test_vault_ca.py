@@ -176,6 +176,19 @@ def status(stack):
     return " ".join(consul_cluster(stack, "status", stack.name, check=None).split())
 
 
+def restart_leader(old):
+    before = old.objects("pods", "--field-selector=metadata.name=old")[0]["status"]["initContainerStatuses"]
+    old.run("old", "sh", "-c", "kill $(pidof consul)")
+
+    def has_restarted():
+        (now,) = old.objects("pods", "--field-selector=metadata.name=old")[0]["status"]["initContainerStatuses"]
+        return now["restartCount"] > before[0]["restartCount"] and "ACTIVE" in old.run(
+            "old", "consul", "peering", "list"
+        )
+
+    wait_for("the peer's new leader", has_restarted, 120)
+
+
 def elect_another(consul):
     """A new leader tries Vault at once."""
     consul.lead(min(server_names(3) - {consul.leader()}))
@@ -197,6 +210,7 @@ def test_an_update_without_a_role_prints_the_role_and_the_policy(stack, consul, 
     printed = stack.refused()
     assert "Vault refuses the login at auth/kubernetes with the role consul" in printed
     assert ROLE.strip() in printed
+    assert "restart the leader of each peer (old)" in printed
     assert " ".join(POLICY.splitlines()[1:-1]) in printed
     assert (consul.uids(), provider(consul)) == (agents, "consul")
 
@@ -240,11 +254,12 @@ def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh, o
         wait_for_certificate_of("CN ?= ?Consul$", mesh)
         roll_out(mesh)
     check_both_ways(mesh, old)
+    restart_leader(old)
     assert provider(consul) == "vault"
     assert not re.search(r"hvs\.\w{20}", stack.pulumi("stack", "export", "--show-secrets").stdout)
     assert "Token" not in consul.api("connect/ca/configuration")["Config"]
     stack.preview("--expect-no-changes")
-    wait_for("no problems", lambda: "No problems" in status(stack))
+    wait_for("no problems", lambda: "No problems" in status(stack), 120)
 
 
 def test_the_alert_reads_a_metric_that_proxies_have(stack, mesh):

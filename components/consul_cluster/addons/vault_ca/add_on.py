@@ -34,13 +34,11 @@ from consul_cluster.settings.problems import NOT_SHOWN
 _CHECK = "vault-check"
 _CHECK_SECONDS = 30
 
-# The key of the record with `vaultCa.enabled`. It is missing if the servers had no access to Vault.
-_ENABLED = "vaultCaEnabled"
+# The key of the record with the root that is to sign: empty for the built-in CA, missing without the setting.
+_ROOT = "vaultCaRoot"
 
 # The key of the record with all ports that Vault has had. The old address signs until the CA has changed.
 _PORTS = "vaultCaPorts"
-
-_UNCHECKED = "allowDegraded is true: the update does not check Vault, and does not change the CA of the mesh"
 
 # NetworkPolicies see the port of Vault's pods, not that of their Service.
 _VAULT_PORT = 8200
@@ -62,7 +60,7 @@ class VaultAsCa(AddOn):
         """Return what Vault needs. Without the setting, make sure that the mesh has left Vault."""
         vault = settings.vault_ca
         if not vault.address:
-            if _ENABLED not in update.last.values or not update.healthy:
+            if _ROOT not in update.last.values or not update.healthy:
                 return Contribution()
             question = Question("the CA of the mesh", _is_in_vault, (naming,))
             return Contribution(inquiries=[Inquiry([question], partial(_judge_removal, settings, update))])
@@ -72,14 +70,14 @@ class VaultAsCa(AddOn):
         return Contribution(
             problems=[*_problems(naming, settings, update)],
             workloads=[naming.of(_CHECK)],
-            warnings=[_UNCHECKED] if settings.allow_degraded else [],
+            warnings=[*_warnings(settings, update)],
             connections=[*_connections(naming, ports)],
             acl_steps=[] if settings.allow_degraded else [step],
             server_environment=trust(vault),
             server_volumes={ACCOUNT_DIR: _ACCOUNT},
             clients_use_own_certificate=True,
             alerts=[_expiry_alert(naming, settings)] if vault.enabled and settings.envoy_namespaces else [],
-            record={_ENABLED: vault.enabled, _PORTS: ports},
+            record={_ROOT: _root(settings), _PORTS: ports},
         )
 
     def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
@@ -98,13 +96,29 @@ class VaultAsCa(AddOn):
         return [create_job(naming.of(_CHECK), cluster, base.files, script, opts)]
 
 
+def _root(settings: Settings) -> str:
+    vault = settings.vault_ca
+    return f"{vault.address}/{vault.root_pki_path}" if vault.enabled else ""
+
+
+def _warnings(settings: Settings, update: Update) -> Iterator[str]:
+    if settings.allow_degraded:
+        yield "allowDegraded is true: the update does not check Vault, and does not change the CA of the mesh"
+    elif settings.peers and update.healthy and update.last.values.get(_ROOT, "") != _root(settings):
+        # A leader keeps the roots with which it began to dial (establishStream in agent/consul/leader_peering.go).
+        yield (
+            f"The CA of the mesh changes. After this update, restart the leader of each peer ({', '.join(settings.peers)}). "
+            "Otherwise a peer that dials this cluster loses its connection at the next election here"
+        )
+
+
 def _problems(naming: Naming, settings: Settings, update: Update) -> Iterator[Problem]:
     address = settings.vault_ca.address
     if re.search(rf"//{naming.name}-[a-z0-9-]+-gateway\b", address):
         reason = "a gateway of this mesh cannot start without Vault: use an address outside the mesh"
     elif "vaultCa" in settings.secrets:
         reason = "it has no secret, and consul-cluster must read it from the state: set it without --secret"
-    elif update.prepares and _ENABLED not in update.last.values:
+    elif update.prepares and _ROOT not in update.last.values:
         # The ACL Job would run before the servers have their access to Vault.
         reason = "this update also changes tokens or the version of Consul: add vaultCa in an update of its own"
     else:
@@ -126,7 +140,7 @@ def _is_in_vault(naming: Naming, kubectl: Kubectl) -> bool:
 def _judge_removal(settings: Settings, update: Update, answers: Sequence[bool | KubectlError]) -> Iterator[Problem]:
     """Yield a problem if the servers would lose their access to a Vault that still signs."""
     (in_vault,) = answers
-    if update.last.values[_ENABLED] if isinstance(in_vault, KubectlError) else in_vault:
+    if update.last.values[_ROOT] if isinstance(in_vault, KubectlError) else in_vault:
         reason = (
             "it is missing, but Vault is still the CA of the mesh. Put it back with enabled: false, and run pulumi up. "
             "Then remove it"

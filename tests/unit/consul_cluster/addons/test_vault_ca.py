@@ -74,7 +74,7 @@ def test_a_gateway_of_the_same_mesh_is_refused():
     assert "cannot start without Vault" in problem.reason
 
 
-@pytest.mark.parametrize(("recorded", "refused"), [({}, True), ({"vaultCaEnabled": True}, False)])
+@pytest.mark.parametrize(("recorded", "refused"), [({}, True), ({"vaultCaRoot": "https://vault/root"}, False)])
 def test_the_setting_is_not_added_in_an_update_that_runs_the_acl_job_first(recorded, refused):
     update = Update(Record(recorded, Mark()), prepares=True)
     assert bool(added(development(vault_ca=VAULT), update).problems) == refused
@@ -85,7 +85,7 @@ def test_the_setting_is_not_added_in_an_update_that_runs_the_acl_job_first(recor
     [(True, False, False), (False, True, True), (True, KubectlError("no"), True), (False, KubectlError("no"), False)],
 )
 def test_the_removal_depends_on_the_running_ca_or_else_on_the_record(enabled, in_vault, refused):
-    update = Update(Record({"vaultCaEnabled": enabled}, Mark()))
+    update = Update(Record({"vaultCaRoot": "https://vault/root" if enabled else ""}, Mark()))
     (inquiry,) = VaultAsCa().contribute(Naming("consul", "consul"), development(), update).inquiries
     assert bool([*inquiry.judge([in_vault])]) == refused
 
@@ -115,6 +115,16 @@ def test_an_update_that_repairs_the_cluster_neither_checks_vault_nor_changes_the
     assert "consul-vault-check" not in declare(settings).of_kind("Job")
     assert added(settings).acl_steps == ()
     assert "does not change the CA" in added(settings).warnings[0]
+
+
+def test_each_change_of_the_root_warns_about_peers():
+    def warns(before, **changes):
+        settings = development(vault_ca=VAULT | changes, peers={"west": {"namespace": "west"}})
+        return "restart the leader of each peer (west)" in str(added(settings, Update(Record(before, Mark()))).warnings)
+
+    in_vault = added(development(vault_ca=VAULT)).record
+    assert [warns({}), warns(in_vault, enabled=False), warns(in_vault, rootPkiPath="other")] == [True] * 3
+    assert [warns({}, enabled=False), warns(in_vault), warns(in_vault, role="other")] == [False] * 3
 
 
 def test_the_port_of_an_earlier_address_stays_open():
