@@ -106,8 +106,9 @@ def _warnings(settings: Settings, update: Update) -> Iterator[str]:
         yield "allowDegraded is true: the update does not check Vault, and does not change the CA of the mesh"
     elif settings.peers and update.healthy and update.last.values.get(_ROOT, "") != _root(settings):
         # A leader keeps the roots with which it began to dial (establishStream in agent/consul/leader_peering.go).
+        peers = ", ".join(settings.peers)
         yield (
-            f"The CA of the mesh changes. After this update, restart the leader of each peer ({', '.join(settings.peers)}). "
+            f"The CA of the mesh changes. After this update, restart the leader of each peer ({peers}). "
             "Otherwise a peer that dials this cluster loses its connection at the next election here"
         )
 
