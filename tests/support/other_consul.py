@@ -35,12 +35,13 @@ echo "$CONFIG" >agent.json
 echo legacy >index.html
 busybox httpd -p 127.0.0.1:8080
 consul agent -config-file agent.json &
+agent=$!
 until consul connect envoy -bootstrap -sidecar-for legacy >next; do sleep 1; done
 mv next sidecar.json
 until consul connect envoy -bootstrap -gateway mesh -register -address "$(hostname -i):8443" \
     -admin-bind 127.0.0.1:19001 >next; do sleep 1; done
 mv next gateway.json
-wait
+wait $agent
 """
 ENVOY = ("envoy", "--disable-hot-restart", "--concurrency", "1", "--config-path")
 
