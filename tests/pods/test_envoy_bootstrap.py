@@ -225,7 +225,11 @@ def test_a_call_reaches_the_port_that_it_names(tmp_path):
         for port in (first, second):
             stack.enter_context(
                 running(
-                    [toolchain.binary("socat"), f"TCP-LISTEN:{port},bind=127.0.0.1,fork", f"SYSTEM:echo {port}"],
+                    [
+                        toolchain.binary("socat"),
+                        f"TCP-LISTEN:{port},bind=127.0.0.1,reuseaddr,fork",
+                        f"SYSTEM:echo {port}",
+                    ],
                     tmp_path,
                 )
             )
