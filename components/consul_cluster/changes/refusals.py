@@ -275,7 +275,7 @@ REFUSALS = (
         "`storageNodes`: another node at a position that a server has used",
         "the server of that volume would start without its data",
         "Set it back, and add nodes at the end only. If a node is lost permanently, replace it with a new node of "
-        "the same name. If it never existed, remove its server first: docs/how-to/operations/scale.md, "
+        "the same name. If the node never existed, remove its server first: docs/how-to/operations/scale.md, "
         "Take nodes out of storageNodes",
         _moved_volumes,
     ),

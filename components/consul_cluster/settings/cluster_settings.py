@@ -28,7 +28,7 @@ _DNS_KEYWORDS = {"addr", "connect", "ingress", "node", "query", "service", "virt
 # It has all keys of the agents' configuration: https://github.com/hashicorp/consul/pull/17171
 _OLDEST_VERSION = (1, 16)
 
-_OTHER_NAME = "the servers verify each other by it, so updated servers could not talk to the others"
+_OTHER_NAME = "the servers verify each other by this name, so updated servers could not talk to the others"
 
 
 def _is_own_namespace(text: str) -> bool:
