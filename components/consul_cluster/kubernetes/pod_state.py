@@ -20,6 +20,11 @@ HELD = "Held"
 # What Consul says if it cannot read its Raft log or its snapshots.
 _DAMAGED = re.compile("Failed to start Raft|failed to get log", re.IGNORECASE)
 
+# Raft also fails to start if it refuses an option (ValidateConfig in hashicorp/raft), or cannot write to the volume.
+_NOT_DAMAGED = re.compile(
+    "is too (low|large)|ProtocolVersion|no space left|quota exceeded|read-only file system|permission denied"
+)
+
 _STACK_FRAME = re.compile(r"\.(go|s):\d+ \+0x")
 
 # Why the container of a new pod waits if nothing is wrong.
@@ -73,8 +78,11 @@ def crash(pod: Mapping[str, Any]) -> str:
 
 def crash_remedy(how: str, stack: str, pod: str) -> str:
     """Return what to do about what `crash` has returned."""
-    if _DAMAGED.search(how) and "no space left" not in how:
-        return f"Its data may be damaged. If the other servers work, run consul-cluster repair {stack} {pod}"
+    if _DAMAGED.search(how) and not _NOT_DAMAGED.search(how):
+        return (
+            "If a change has caused the crash, roll it back. Otherwise its data may be damaged: "
+            f"if the other servers work, run consul-cluster repair {stack} {pod}"
+        )
     return (
         "If a change has caused the crash, roll it back soon: other pods may get it too when they restart. "
         "If the cause is gone and the pod stays unready, delete the pod"

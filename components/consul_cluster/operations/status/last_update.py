@@ -8,8 +8,8 @@ from consul_cluster.operations.terminal import OperationError, run
 
 # What to say about an update that has not succeeded, by its kind in Pulumi's history.
 _PROBLEMS = {
-    "update": "The last complete pulumi up failed, was interrupted, or still runs. If none runs, run pulumi up --stack "
-    "{0}",
+    "update": "The last pulumi up of the whole stack failed, was interrupted, or still runs. If none runs, correct "
+    "what made it fail, and run pulumi up --stack {0}",
     "destroy": "The last pulumi destroy failed, was interrupted, or still runs. If none runs, finish it with pulumi "
     "destroy --stack {0}, or bring the cluster back with pulumi up --stack {0}",
 }

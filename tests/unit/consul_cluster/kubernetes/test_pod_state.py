@@ -56,9 +56,22 @@ def test_a_crash_is_named_by_its_cause():
     assert crash(pod).endswith('error="Failed to start Raft"')
 
 
-def test_a_full_disk_is_no_damage():
-    assert "consul-cluster repair" in crash_remedy("Failed to start Raft: invalid database", "a", "b")
-    assert "consul-cluster repair" not in crash_remedy("Failed to start Raft: no space left on device", "a", "b")
+@pytest.mark.parametrize(
+    ("cause", "is_damage"),
+    [
+        ("invalid database", True),
+        ("failed to load any existing snapshots", True),
+        ("no space left on device", False),
+        ("open raft/wal/wal-meta.db: permission denied", False),
+        ("mkdir raft: read-only file system", False),
+        ("SnapshotInterval is too low", False),
+        ("ProtocolVersion 9 must be >= 1 and <= 3", False),
+    ],
+)
+def test_repair_is_advised_only_for_damaged_data_and_after_a_rollback(cause, is_damage):
+    remedy = crash_remedy(f"Failed to start Raft: {cause}", "a", "b")
+    assert remedy.startswith("If a change has caused the crash, roll it back")
+    assert ("consul-cluster repair a b" in remedy) == is_damage
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from consul_cluster.operations.status.last_update import problem_in, update_problem
 from tests.support.scripts import write_program
 
-FAILED = "The last complete pulumi up failed, was interrupted, or still runs"
+FAILED = "The last pulumi up of the whole stack failed, was interrupted, or still runs"
 
 
 def update(result: str = "succeeded", kind: str = "update", *flags: str) -> dict[str, Any]:
