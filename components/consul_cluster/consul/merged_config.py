@@ -84,6 +84,8 @@ def refused_configs(naming: Naming, settings: CoreSettings, stanzas: Mapping[str
             reason = f"it must not have {', '.join(owned)}{f': set {instead}' if instead else ''}"
             if any(f"limits.{key}" in owned for key in size_limits(settings)):
                 reason += ", because maxValueSize is set"
+            elif not instead:
+                reason += ", which this program sets itself, or needs at Consul's default"
             yield settings.problem(name, NOT_SHOWN, reason)
         elif unusable := sorted(key for key in _ca_keys(extra) if not _is_ca_option(key)):
             reason = (
