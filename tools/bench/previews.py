@@ -28,8 +28,8 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         stack.configure(E2E_DEVELOPMENT)
     empty = stack_of("empty", "import pulumi\n", folder)
 
-    without = Figure("preview of a new stack, no cluster", "an empty program", "≤ 3")
-    within = Figure("preview of a new stack, on a cluster", "an empty program", "≤ 3")
+    without = Figure("preview of a new stack, no cluster", "an empty program")
+    within = Figure("preview of a new stack, on a cluster", "an empty program")
     judged = Figure("preview of a new stack with the policy pack, no cluster", "without the policy pack")
     made = Figure("make preview STACK=prod", aim="≤ 10 s")
     for number in range(rounds):

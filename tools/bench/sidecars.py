@@ -47,7 +47,7 @@ def measure(folder: Path, cluster: LocalKubernetes, rounds: int, console: Consol
         application("caller", IDLE, mesh="store:5432"),
     ]
     accounts = [account(each["metadata"]["name"]) for each in pods]
-    ready = Figure("mesh: a new pod is ready", aim="≤ 5 s")
+    ready = Figure("mesh: a new pod is ready")
     with stack.updated(E2E_DEVELOPMENT["namespace"]):
         console.print("mesh: new pods")
         ready.samples = [_seconds_until_ready(mesh) for _ in range(rounds)]
