@@ -59,7 +59,8 @@ def test_no_server_is_restarted_while_another_is_away(stack: Stack, consul: Cons
     consul.wait_healthy()
     after = consul.uids()
     assert after == before | {"consul-0": after["consul-0"]}
-    assert "pulumi up of the whole stack failed" in consul_cluster(stack, "status", stack.name, check=False)
+    status = consul_cluster(stack, "status", stack.name, check=False)
+    assert "The last pulumi up of the whole stack failed" in status
     # The way back restarts no agent either.
     stack.up()
     assert consul.uids() == after
