@@ -6,7 +6,7 @@ from contextlib import suppress
 
 from consul_cluster.operations.convert.trees import Keys, Tree, at, list_at, map_at, text_at
 
-_LAST_APPLIED = "kubectl.kubernetes.io/last-applied-configuration"
+_LAST_APPLIED = ("metadata", "annotations", "kubectl.kubernetes.io/last-applied-configuration")
 _OF_SERVER = (
     *("uid", "resourceVersion", "generation", "creationTimestamp", "deletionTimestamp", "deletionGracePeriodSeconds"),
     *("managedFields", "selfLink", "ownerReferences"),
@@ -39,8 +39,7 @@ def is_built_in(data: Tree) -> bool:
 def without_server_fields(data: Tree) -> Tree:
     """Return an object as its author could have written it."""
     # `kubectl apply` writes a new copy of the object.
-    paths: list[Keys] = [("metadata", "annotations", _LAST_APPLIED)]
-    for keys in (*paths, *(_server_fields(data) if _is_live(data) else ())):
+    for keys in (_LAST_APPLIED, *(_server_fields(data) if _is_live(data) else ())):
         data = _without(data, keys)
     return data
 
@@ -55,7 +54,7 @@ def _server_fields(data: Tree) -> Iterator[Keys]:
     yield from (("metadata", "annotations", key) for key in _COUNTERS)
     applied = None
     with suppress(ValueError, RecursionError):
-        applied = json.loads(text_at(data, "metadata", "annotations", _LAST_APPLIED))
+        applied = json.loads(text_at(data, *_LAST_APPLIED))
     chosen = _CHOSEN.get(text_at(data, "kind"), ())
     manual = text_at(data, "spec", "clusterIP") == "None" or at(data, "spec", "manualSelector")
     if chosen and not manual and not at(applied, "spec", chosen[0]):
