@@ -81,6 +81,9 @@ def kube_controller_manager(binary: Callable[[str], Path], state: State, record:
         use_service_account_credentials="true",
         flex_volume_plugin_dir=VOLUME_PLUGINS,
         leader_elect="false",
+        # This controller only writes warnings to a policy's status, and needs about 15 s for the policies of a stack.
+        # The oldest Kubernetes has no such policies.
+        controllers="*" if record.oldest else "*,-validatingadmissionpolicy-status-controller",
         # A claim that was created before its volume is checked again after this time.
         pvclaimbinder_sync_period="1s",
         node_monitor_period="2s",
