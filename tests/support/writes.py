@@ -54,6 +54,8 @@ def writes(stack: Stack, consul: Consul, write_timeout_seconds: int = WRITE_TIME
             "/acl": {"secret": {"secretName": "writer"}},
         },
     )
+    # Without a request, the writer gets no processor time while other pods start on a busy node, and reports a gap.
+    writer["spec"]["containers"][0]["resources"] = {"requests": {"cpu": "100m"}}
     with running(consul, token, writer):
         wait_for("first writes", lambda: acknowledged(consul))
         yield
@@ -62,7 +64,8 @@ def writes(stack: Stack, consul: Consul, write_timeout_seconds: int = WRITE_TIME
         times = acknowledged(consul)
         gaps = [later - earlier for earlier, later in itertools.pairwise(times)]
         last = gaps.index(max(gaps))
-        assert max(gaps) <= LONGEST_GAP_SECONDS, printed_after(f"{last} {times[last]}", consul)
+        line = f"{last} {times[last]}"
+        assert max(gaps) <= LONGEST_GAP_SECONDS, f"no write for {max(gaps)} s after {line}{printed_after(line, consul)}"
     stored = consul.consul("kv", "get", "-keys", "written/").split()
     assert {f"written/{number}" for number in range(len(times))} <= set(stored)
     consul.consul("kv", "delete", "-recurse", "written/")
