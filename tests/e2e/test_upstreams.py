@@ -10,19 +10,24 @@ from tests.support.applications import account, admitted, application, tried, wo
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import call, entries_of, prepare, with_mesh
 from tests.support.pods import IDLE, running
+from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.sites import explained, site
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
 @pytest.fixture(scope="module")
-def mesh(cluster: LocalKubernetes, stack: Stack) -> Iterator[Consul]:
-    namespace, before = prepare(cluster), stack.settings
-    stack.configure(with_mesh(before, *entries_of("upstreams.md"), db=["caller"], cart=["caller"]))
-    stack.up()
-    yield namespace
-    stack.configure(before)
-    stack.up()
+def stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
+    prepare(cluster)
+    stack = Stack(tmp_path_factory.mktemp("upstreams"), kubeconfig=cluster.kubeconfig)
+    stack.configure(with_mesh(E2E_DEVELOPMENT, *entries_of("upstreams.md"), db=["caller"], cart=["caller"]))
+    with stack.updated(E2E_NAMESPACE):
+        yield stack
+
+
+@pytest.fixture
+def mesh(stack: Stack) -> Consul:
+    return Consul(stack.kubeconfig, "mesh")
 
 
 def caller(upstreams: str, **annotations: str) -> dict[str, Any]:
