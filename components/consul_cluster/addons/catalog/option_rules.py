@@ -74,7 +74,7 @@ def _transparent_errors() -> Iterator[Part]:
         !variables.transparent || variables.pod.spec.containers
           .all(each, each.?securityContext.runAsGroup.orValue(variables.podGroup) != {SIDECAR_GROUP})
         """,
-        f"'{refused} with runAsGroup = {SIDECAR_GROUP}: the calls of this group bypass Envoy. Use another group'",
+        f"'{refused} with runAsGroup = {SIDECAR_GROUP}: the traffic of this group bypasses Envoy. Use another group'",
     )
     yield rule(
         f"""

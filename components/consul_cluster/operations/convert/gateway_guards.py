@@ -73,7 +73,7 @@ class ServiceGuards:
         found = [*dict.fromkeys(services)]
         # The loop also visits the services that it appends.
         for name in found:
-            found += sorted(each for each in self._targets.get(name, ()) if each not in found)
+            found += sorted(target for target in self._targets.get(name, ()) if target not in found)
         return found
 
     def entries(self, service: str, caller: str) -> list[Tree]:
