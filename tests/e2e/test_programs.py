@@ -180,6 +180,7 @@ class Restart:
     holders_after: dict[str, tuple[str, int]]
     second_updates: dict[str, str]
     updates: dict[str, str]
+    denied_a_session: bool
 
     @property
     def outlasted_a_lock(self) -> bool:
@@ -191,10 +192,10 @@ class Restart:
 
 @pytest.fixture(scope="module", params=RESTARTS)
 def restart(world: World, request: pytest.FixtureRequest) -> Restart:
-    """Return a restart that the pages promise to survive. After three long outages, the tests fail."""
+    """Return a restart that the pages promise to survive. After three restarts of other kinds, the tests fail."""
     for attempt in range(3):
         result = restarted(world, request.param, attempt)
-        if not result.outlasted_a_lock:
+        if not (result.outlasted_a_lock or result.denied_a_session):
             break
     return result
 
@@ -213,6 +214,7 @@ def restarted(world: World, part: str, attempt: int) -> Restart:
     with watched(consul, world.probes()) as seen:
         RESTARTS[part](consul)
         consul.wait_healthy()
+        denied = part == "servers" and denied_a_session(consul, {session for session, _ in before.values()})
     with outlasting_sessions(consul):
         world.change(f"{part}-{attempt}")
     after = {name: holder(consul, name) for name in LOCKS}
@@ -221,7 +223,14 @@ def restarted(world: World, part: str, attempt: int) -> Restart:
     absences = {name: round(seconds) for name, seconds in seen.absence_seconds.items()}
     wrong = {name: len(answers) for name, answers in seen.wrong.items()}
     print(f"\n{part}: seconds of absence {absences}, of outage {seen.outage_seconds:.0f}; wrong answers {wrong}")
-    return Restart(part, seen, before, after, second, printed)
+    return Restart(part, seen, before, after, second, printed, denied)
+
+
+def denied_a_session(consul: Consul, sessions: set[str]) -> bool:
+    """Return whether Consul has refused to renew a session that still exists: docs/how-to/programs/README.md."""
+    existing = sessions & {session["ID"] for session in consul.api("session/list")}
+    logs = "".join(consul.kubectl("logs", client) for client in client_names(3))
+    return any(f"Session id '{session}' not found" in logs for session in existing)
 
 
 def finish(consul: Consul, program: Program) -> str:
