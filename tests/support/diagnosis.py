@@ -25,6 +25,7 @@ def diagnosis(cluster: LocalKubernetes) -> str:
     parts = [pods, "\n".join(events.splitlines()[-EVENTS:])]
     for namespace, pod in (line.split()[:2] for line in pods.splitlines()[1:]):
         if namespace != "kube-system":
-            log = kubectl("logs", pod, f"--tail={LOG_LINES}", namespace=namespace)
+            every = ("--all-containers", "--ignore-errors", "--prefix")
+            log = kubectl("logs", pod, f"--tail={LOG_LINES}", *every, namespace=namespace)
             parts.append(f"{namespace}/{pod}:\n{log}")
     return "\n\n".join(parts)
