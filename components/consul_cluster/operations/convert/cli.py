@@ -40,8 +40,9 @@ def convert(
     with errors_presented():
         contents, skipped = read_files(files)
         result = converted(contents, namespace, production=production, storage_class=storage_class)
-    parts = [result.settings] if settings or not manifests else []
-    parts += result.manifests if manifests or not settings else []
+    both = settings == manifests
+    parts = [result.settings] if both or settings else []
+    parts += result.manifests if both or manifests else []
     typer.echo("---\n".join(parts).encode(), nl=False)
     print(report([*skipped, *result.notes]), end="", file=sys.stderr)
     if any(note.needs_action for note in result.notes):

@@ -71,9 +71,12 @@ class ServiceGuards:
     def reached(self, services: Iterable[str]) -> list[str]:
         """Return services, and those to which their routers, splitters and resolvers lead."""
         found = [*dict.fromkeys(services)]
+        seen = {*found}
         # The loop also visits the services that it appends.
         for name in found:
-            found += sorted(target for target in self._targets.get(name, ()) if target not in found)
+            new = sorted(self._targets.get(name, set()) - seen)
+            found += new
+            seen.update(new)
         return found
 
     def entries(self, service: str, caller: str) -> list[Tree]:
