@@ -18,7 +18,17 @@ from tests.support.consul import Consul, client_names, server_names, wait_for
 from tests.support.environment import clean_environment
 from tests.support.program_pages import Page, all_settings
 from tests.support.program_pods import Program
-from tests.support.program_watch import INSTANCES, LOCKS, Probe, Seen, holder, incomplete, outlasting_sessions, watched
+from tests.support.program_watch import (
+    INSTANCES,
+    LOCKS,
+    Probe,
+    Seen,
+    denied_a_session,
+    holder,
+    incomplete,
+    outlasting_sessions,
+    watched,
+)
 from tests.support.programs import GREETING, WEB_NAMESPACE, programs, replace_web, start_all
 from tests.support.stack import Stack
 from tools import toolchain
@@ -226,13 +236,6 @@ def restarted(world: World, part: str, attempt: int) -> Restart:
     return Restart(part, seen, before, after, second, printed, denied)
 
 
-def denied_a_session(consul: Consul, sessions: set[str]) -> bool:
-    """Return whether Consul has refused to renew a session that still exists: docs/how-to/programs/README.md."""
-    existing = sessions & {session["ID"] for session in consul.api("session/list")}
-    logs = "".join(consul.kubectl("logs", client) for client in client_names(3))
-    return any(f"Session id '{session}' not found" in logs for session in existing)
-
-
 def finish(consul: Consul, program: Program) -> str:
     """Let an update that waits go on, and return what it has printed at its end."""
     script = "timeout 1 sh -c 'echo >go-on' || true; grep -q 'exit code [0-9]*$' update.log; cat update.log"
@@ -260,7 +263,8 @@ def test_a_program_answers_all_the_time(restart: Restart, name: str) -> None:
 @pytest.mark.parametrize("service", INSTANCES)
 def test_the_instances_stay_or_return(restart: Restart, service: str) -> None:
     stays = restart.name == "leader" or (restart.name == "clients" and service in ANNOTATED)
-    assert restart.seen.absence_seconds[service] <= (0 if stays else ABSENCE_SECONDS[service])
+    limit = 0 if stays else ABSENCE_SECONDS[service]
+    assert restart.seen.absence_seconds[service] <= limit, f"failing checks: {restart.seen.failing[service]}"
 
 
 @pytest.mark.usefixtures("restart")

@@ -84,6 +84,8 @@ class Program:
         (container,) = made["spec"]["containers"]
         container["volumeMounts"][-1]["readOnly"] = True
         container["env"].append({"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}})
+        # Without a request, a program can starve on a busy node, so that its check times out.
+        container["resources"] = {"requests": {"cpu": "100m"}}
         # PostgreSQL needs a user with a name.
         made["spec"]["securityContext"] = {"runAsUser": UID, "runAsGroup": GID}
         # A program that ends must fail the tests.

@@ -6,10 +6,11 @@ from collections.abc import Generator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from operator import itemgetter
 from threading import Event
 from typing import Any
 
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul, client_names, wait_for
 from tests.support.program_pods import Program
 
 # The key of each program's lock.
@@ -39,6 +40,13 @@ def holder(consul: Consul, program: str) -> tuple[str, int]:
     return key.get("Session", ""), key.get("LockIndex", 0)
 
 
+def denied_a_session(consul: Consul, sessions: set[str]) -> bool:
+    """Return whether Consul has refused to renew a session that still exists: docs/how-to/programs/README.md."""
+    existing = sessions & {session["ID"] for session in call(consul, "session/list")}
+    logs = "".join(consul.kubectl("logs", client) for client in client_names(3))
+    return any(f"Session id '{session}' not found" in logs for session in existing)
+
+
 @contextmanager
 def outlasting_sessions(consul: Consul) -> Generator[None]:
     """End the block only after Consul has ended the sessions with the usual TTL that nobody renews."""
@@ -48,15 +56,20 @@ def outlasting_sessions(consul: Consul) -> Generator[None]:
     wait_for("end of the session", lambda: not call(consul, f"session/info/{session}"))
 
 
-def incomplete(consul: Consul) -> set[str]:
-    """Return the services that lack a healthy instance. An instance that two clients list counts once."""
+def incomplete(consul: Consul) -> dict[str, list[str]]:
+    """Return the services that lack a healthy instance, with what their failing checks say.
+
+    An instance that two clients list counts once.
+    """
     checks: list[dict[str, str]] = call(consul, "health/state/any")
-    listed = {(check["ServiceName"], check["ServiceID"], check["Node"]) for check in checks}
-    sick = {
-        (check["ServiceName"], check["ServiceID"], check["Node"]) for check in checks if check["Status"] != "passing"
+    failing = [check for check in checks if check["Status"] != "passing"]
+    instance = itemgetter("ServiceName", "ServiceID", "Node")
+    healthy = Counter(name for name, _ in {each[:2] for each in {*map(instance, checks)} - {*map(instance, failing)}})
+    return {
+        name: [f"{check['Node']}: {check['Output']}" for check in failing if check["ServiceName"] == name]
+        for name, count in INSTANCES.items()
+        if healthy[name] < count
     }
-    healthy = Counter(name for name, _ in {instance[:2] for instance in listed - sick})
-    return {name for name, count in INSTANCES.items() if healthy[name] < count}
 
 
 @dataclass(frozen=True)
@@ -75,6 +88,8 @@ class Seen:
 
     absence_seconds: dict[str, float] = field(default_factory=lambda: dict.fromkeys(INSTANCES, 0.0))
     """The longest time for which each service lacked an instance."""
+    failing: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
+    """What the failing checks of a service said when it last lacked an instance; empty if it was not registered."""
     outage_seconds: float = 0
     """The longest time between two answers of the first server that needed a leader."""
     wrong: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
@@ -123,6 +138,7 @@ def _watch_catalog(consul: Consul, seen: Seen, stop: Event) -> None:
         with suppress(AssertionError):  # the server restarts, or has no leader
             missing, now = incomplete(consul), time.monotonic()
             record(now)
+            seen.failing |= missing
             since = {name: since.get(name, now) for name in missing}
             seen.outage_seconds, answered = max(seen.outage_seconds, now - answered), now
     record(time.monotonic())
