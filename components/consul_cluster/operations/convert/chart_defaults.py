@@ -4,13 +4,10 @@ addons/helm_values.py links the charts' own files.
 """
 
 import re
-from contextlib import suppress
 from typing import Any
 
-import yaml
-
 from consul_cluster.operations.convert.trees import Keys, Tree, at, flag_at, leaves, list_at, map_at, text_at
-from consul_cluster.operations.convert.yaml_text import load
+from consul_cluster.operations.convert.yaml_text import parsed
 
 UNSET: tuple[object, ...] = (None, "", "-", [], {})
 """What the charts write for no value."""
@@ -101,11 +98,3 @@ def is_whole_chart(values: Tree) -> bool:
     of_hashicorp = {"global", "server", "client", "dns", "ui", "syncCatalog", "connectInject"}
     of_bitnami = {"image", "clusterDomain", "datacenterName", "raftMultiplier", "livenessProbe", "updateStrategy"}
     return (values.keys() >= of_hashicorp and bool(at(values, "global", "imageK8S"))) or values.keys() >= of_bitnami
-
-
-def parsed(value: Any) -> Any:
-    """Return the map or the list in a string of YAML, or else the value. The charts take both forms."""
-    if isinstance(value, str):
-        with suppress(yaml.YAMLError):
-            return load(value)
-    return value

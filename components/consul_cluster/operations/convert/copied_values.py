@@ -12,10 +12,10 @@ from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.consul.agent_config import SERVER_FILE
 from consul_cluster.consul.merged_config import agent_configs
-from consul_cluster.operations.convert.chart_defaults import UNSET, parsed
+from consul_cluster.operations.convert.chart_defaults import UNSET
 from consul_cluster.operations.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.operations.convert.trees import Tree, at, leaves, list_at, map_at, merged, nested, text_at
-from consul_cluster.operations.convert.yaml_text import load_json
+from consul_cluster.operations.convert.yaml_text import load_json, parsed
 
 RESTRICTING_KEYS = ("loadBalancerSourceRanges", "loadBalancerClass")
 """The keys of a Service that may keep its load balancer from the internet."""

@@ -6,13 +6,11 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-import yaml
-
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.outcomes import Note
 from consul_cluster.operations.convert.plain_secrets import without_secret_comments
 from consul_cluster.operations.convert.trees import Tree, at, flag_at, list_at, map_at, text_at
-from consul_cluster.operations.convert.yaml_text import load
+from consul_cluster.operations.convert.yaml_text import parsed
 
 # The name, folder, archive or repository of the chart; not consul-esm or prometheus-consul-exporter.
 _CHART = re.compile(r"(.*/)?((hashicorp|bitnami)-)?consul(-helm|-chart)?(-v?\d[\w.]*\.tgz|\.git)?/?")
@@ -105,12 +103,9 @@ def _values(document: Document, path: str, release: Tree, own_files: Sequence[st
     yield from (Note(document.source, f"{path}.{key}", text) for key, text in _UNREAD.items() if release.get(key))
     # Argo CD ignores `values` if there is a `valuesObject`.
     key = next((each for each in ("valuesObject", "valuesContent") if release.get(each)), "values")
-    values, text, prefix = release.get(key), document.text, f"{path}.{key}."
-    try:
-        if isinstance(values, str) and (values := load(values)):
-            text, prefix = without_secret_comments(release[key]), ""
-    except yaml.YAMLError:
-        values = True
+    values, text, prefix = parsed(release.get(key)), document.text, f"{path}.{key}."
+    if isinstance(release.get(key), str) and map_at(values):
+        text, prefix = without_secret_comments(release[key]), ""
     if values and not map_at(values):
         yield Note(document.source, f"{path}.{key}", "this is not a YAML map: render or correct it, and convert again")
     values = map_at(values)

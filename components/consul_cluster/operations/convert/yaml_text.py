@@ -90,6 +90,14 @@ def load(text: str) -> Any:
         raise yaml.YAMLError from None
 
 
+def parsed(value: Any) -> Any:
+    """Return the map or the list in a string of YAML, or else the value. The charts take both forms."""
+    if isinstance(value, str):
+        with suppress(yaml.YAMLError):
+            return load(value)
+    return value
+
+
 def load_json(text: str) -> Tree:
     """Return the map in a text if it is JSON within the limits, which is much faster; or else an empty one."""
     with suppress(ValueError, RecursionError):
