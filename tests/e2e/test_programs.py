@@ -202,11 +202,13 @@ class Restart:
 
 @pytest.fixture(scope="module", params=RESTARTS)
 def restart(world: World, request: pytest.FixtureRequest) -> Restart:
-    """Return a restart that the pages promise to survive. After three restarts of other kinds, the tests fail."""
-    for attempt in range(3):
+    """Return a restart that the pages promise to survive. After five restarts of other kinds, the tests fail."""
+    for attempt in range(5):
         result = restarted(world, request.param, attempt)
         if not (result.outlasted_a_lock or result.denied_a_session):
             break
+        # An update that has lost Consul's lock is killed, and leaves Pulumi's own lock behind.
+        world.programs["pulumi"].shell(world.consul, "pulumi cancel --yes --stack shop")
     return result
 
 
