@@ -234,7 +234,7 @@ def test_the_check_names_each_step_that_is_missing(consul, vault):
         assert "does not answer" in check(address="https://none.vault.svc:8200")
         assert "refuses the login at auth/other" in check(authPath="other")
         vault.run(ROLE + re.sub(".*sign-self-issued.*\n", "", POLICY))
-        assert "do not allow enough at connect-root/root/sign-self-issued." in check()
+        assert "(consul, default) do not allow enough at connect-root/root/sign-self-issued." in check()
         vault.run(POLICY)
         assert ROOT in check()
         vault.run(ROOT)
@@ -292,6 +292,23 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
     vault.unseal()
     check_new_pods_join(mesh)
     wait_for("the peer", lambda: "No problems" in status(stack), 300)
+
+
+def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault):
+    vault.run(ROLE.replace("token_ttl=5m", "token_ttl=90s"))
+    vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
+    assert re.search("leader cannot sign a certificate .*unknown role", status(stack))
+    elect_another(consul)
+    wait_for("a certificate", lambda: consul.api(f"agent/connect/ca/leaf/new-{time.time_ns()}"))
+    # The leader has just logged in, so it keeps this token for another minute.
+    vault.run("vault lease revoke -prefix -sync auth/kubernetes/login")
+    assert re.search("leader cannot sign a certificate .*permission denied", status(stack))
+    # The leader's first attempt to log in again fails.
+    vault.run("vault operator seal")
+    time.sleep(90)
+    vault.unseal()
+    wait_for("a new login", lambda: "No problems" in status(stack), 150)
+    vault.run(ROLE)
 
 
 def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):

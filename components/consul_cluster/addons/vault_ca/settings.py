@@ -25,7 +25,7 @@ def _certificates(text: str) -> str:
     """Return certificates in PEM. Raises Refusal for other text, which may be a private key."""
     try:
         if not text or ("PRIVATE KEY" not in text and x509.load_pem_x509_certificates(text.encode())):
-            return text
+            return text.replace("\r\n", "\n")
     except ValueError:
         pass
     raise Refusal(allowed="one or more certificates in PEM, without a private key", value=NOT_SHOWN)

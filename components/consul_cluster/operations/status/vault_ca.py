@@ -6,6 +6,7 @@ from concurrent.futures import Executor
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
+from secrets import token_hex
 
 from consul_cluster.addons.mesh.names import MESH_LABELS
 from consul_cluster.addons.vault_ca import SCRIPTS
@@ -22,6 +23,9 @@ _MOST_PROXIES = 48
 
 _CHECK = 'sh -c "$1" 2>&1 || true'
 
+# Prints only an error, which is plain text. The JSON of a certificate has its private key.
+_SIGN = 'said=$(api --show-error --max-time 20 "$1" 2>&1); case $said in "{"*) ;; *) echo "$said" ;; esac'
+
 
 def vault_problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
     """Yield what keeps Vault from signing, if it is the declared CA. `server` must know a leader."""
@@ -35,19 +39,33 @@ def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Itera
     live = server.call("connect/ca/configuration")["Config"]
     if live | provider_config(cluster.vault_ca) != live:
         yield (
-            "The CA of the mesh is not that of vaultCa. Run pulumi up without allowDegraded. If that changes nothing, "
+            "The CA of the mesh is not the vaultCa of the last update. Run pulumi up, which says what Vault lacks, "
+            "unless allowDegraded is set. If it changes nothing, "
             f"run pulumi up --target-replace '**Job::{cluster.naming.acl}'"
         )
         return
-    variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
-    exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
-    said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
-    if cause := next((line for line in said.splitlines() if not line.endswith("after 0 s:")), ""):
+    if cause := _failed_check(server, cluster) or _failed_signing(server):
         namespaces = [*cluster.settings.get("meshNamespaces", ()), cluster.naming.namespace]
         yield (
             f"{cause.removesuffix('.')}. Until this is repaired, new pods may not be able to join the mesh. "
             f"{_lifetime(server, namespaces, pool)}: docs/how-to/addons/vault-ca.md, While Vault is down"
         )
+
+
+def _failed_check(server: Server, cluster: RecordedCluster) -> str:
+    """Return why a new login to Vault is of no use; or an empty string."""
+    variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
+    exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+    said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
+    return next((line for line in said.splitlines() if not line.endswith("after 0 s:")), "")
+
+
+def _failed_signing(server: Server) -> str:
+    """Return why the leader, with its own login, gets no certificate; or an empty string."""
+    # The server would answer a known name from its cache.
+    said = " ".join(server.run(_SIGN, server.url(f"agent/connect/ca/leaf/status-{token_hex(4)}")).split())
+    remedy = "If this lasts for five minutes, delete the leader's pod"
+    return said and f"Vault is ready, but the leader cannot sign a certificate ({said}). {remedy}"
 
 
 def _lifetime(server: Server, namespaces: Sequence[str], pool: Executor) -> str:

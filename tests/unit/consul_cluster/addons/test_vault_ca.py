@@ -104,6 +104,12 @@ def test_only_the_servers_and_the_check_can_log_in():
         assert {"name": "VAULT_CACERT_BYTES", "value": PEM["ca.crt"].strip()} in pod["containers"][0]["env"]
 
 
+def test_a_certificate_with_windows_line_ends_is_the_same_setting():
+    texts = (PEM["ca.crt"].strip(), PEM["ca.crt"].replace("\n", "\r\n"))
+    clean, saved = (parse({"vaultCa": json.dumps(VAULT | {"caCertificate": text})}).vault_ca for text in texts)
+    assert saved == clean
+
+
 def test_clients_need_no_certificate_of_the_mesh():
     client = json.loads(declare(production(vault_ca=VAULT)).of_kind("ConfigMap")["consul"]["data"]["client.json"])
     assert client["auto_encrypt"] == {"tls": False}

@@ -9,7 +9,7 @@ set -u
 
 REFUSED=3
 WITHOUT_VAULT='To update the cluster without Vault, set allowDegraded.'
-token=''
+token='' policies=''
 
 refuse() { printf '%s\n' "$@"; exit "$REFUSED"; }
 
@@ -52,10 +52,10 @@ log_in() {
     role=$(setting .AuthMethod.Params.role) path=auth/$(setting .AuthMethod.MountPath)
     login=$(jq --null-input --arg role "$role" --rawfile jwt "$ACCOUNT_DIR/token" '{$role, $jwt}') || return
     said=$(call_vault "$path/login" "$login") || give_up "$said" "Vault refuses the login at $path with the role $role: $(echo "$said" | grep '"errors"')" \
-        "Configure the Kubernetes auth method there, and create the role:" \
-        "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role" \
+        "Correct vaultCa.role and vaultCa.authPath, or configure the Kubernetes auth method there, and create the role:" \
+        "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role token_ttl=5m" \
         "It needs this policy:" "$POLICY"
-    token=$(pick "$said" .auth.client_token)
+    token=$(pick "$said" .auth.client_token) policies=$(pick "$said" '.auth.policies | join(", ")')
 }
 
 require_policy() {
@@ -64,7 +64,8 @@ require_policy() {
         give_up "$said" "Vault does not tell the servers their capabilities." "Add Vault's policy default to their role."
     lacking=$(pick "$said" --argjson needed "$NEEDED" '.data as $has
         | [$needed | to_entries[] | select(.value - $has[.key] != []).key] | join(", ")') || return
-    [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault do not allow enough at $lacking." "Give the role this policy:" "$POLICY"
+    [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault ($policies) do not allow enough at $lacking." \
+        "Write these rules into the role's own policy, with vault policy write NAME FILE:" "$POLICY"
 }
 
 require_root() {
