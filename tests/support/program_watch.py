@@ -42,7 +42,7 @@ def holder(consul: Consul, program: str) -> tuple[str, int]:
 
 def denied_a_session(consul: Consul, sessions: set[str]) -> bool:
     """Return whether Consul has refused to renew a session that still exists: docs/how-to/programs/README.md."""
-    existing = sessions & {session["ID"] for session in call(consul, "session/list")}
+    existing = sessions & {session["ID"] for session in consul.api("session/list")}
     logs = "".join(consul.kubectl("logs", client) for client in client_names(3))
     return any(f"Session id '{session}' not found" in logs for session in existing)
 

@@ -22,7 +22,7 @@ _SYSTEM_PROGRAMS = {
 }
 
 # A dozen Go programs share the machine's cores, and mostly wait. With a thread for each core, they wake one another for
-# nothing. These values save about a quarter of their processor time. Pods do not get them.
+# nothing. These values save roughly 30 % of their processor time. Pods do not get them.
 _GO_RUNTIME = {"GOMAXPROCS": "1", "GOGC": "200"}
 
 

@@ -241,8 +241,8 @@ def _outside_application(facts: Facts, instance: str) -> tuple[str, str] | None:
         return f"the pod of {instance} cannot start: {reason}", "Correct the image, or make it available to the nodes"
     if _envoy_waits(facts.pod):
         allow = f"Allow the pod to reach port {GRPC_TLS_PORT} of the servers, if its namespace has NetworkPolicies"
-        vault = "If Vault is the CA, consul-cluster status says whether it signs"
-        return f"the Envoy of {instance} has not started", f"{allow}. {vault}. Read its log: {logs(facts.pod, ENVOY)}"
+        vault = "If Vault is the mesh CA, check it with consul-cluster status"
+        return f"the Envoy of {instance} has not started", f"{allow}. {vault}. Envoy's log: {logs(facts.pod, ENVOY)}"
     if pod_state(facts.pod) == READY:
         return f"the pod is ready, but the mesh sync has not made {instance} healthy", _REPAIR_SYNC
     return None

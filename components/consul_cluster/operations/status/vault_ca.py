@@ -24,7 +24,10 @@ _MOST_PROXIES = 48
 _CHECK = 'sh -c "$1" 2>&1 || true'
 
 # Prints only an error, which is plain text. The JSON of a certificate has its private key.
-_SIGN = 'said=$(api --show-error --max-time 20 "$1" 2>&1); case $said in "{"*) ;; *) echo "$said" ;; esac'
+_SIGN = """
+said=$(api --max-time 20 "$1") || said="no answer: curl's exit code is $?"
+case $said in "{"*) ;; *) echo "$said" ;; esac
+"""
 
 
 def vault_problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
@@ -39,9 +42,8 @@ def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Itera
     live = server.call("connect/ca/configuration")["Config"]
     if live | provider_config(cluster.vault_ca) != live:
         yield (
-            "The CA of the mesh is not the vaultCa of the last update. Run pulumi up, which says what Vault lacks, "
-            "unless allowDegraded is set. If it changes nothing, "
-            f"run pulumi up --target-replace '**Job::{cluster.naming.acl}'"
+            "The mesh does not use the CA that vaultCa names. Run pulumi up without allowDegraded: it says what Vault "
+            f"lacks. If that update changes nothing, run pulumi up --target-replace '**Job::{cluster.naming.acl}'"
         )
         return
     if cause := _failed_check(server, cluster) or _failed_signing(server):
@@ -53,7 +55,7 @@ def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Itera
 
 
 def _failed_check(server: Server, cluster: RecordedCluster) -> str:
-    """Return why a new login to Vault is of no use; or an empty string."""
+    """Return the first problem that check_vault.sh finds; or an empty string."""
     variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
     exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
     said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
@@ -62,7 +64,7 @@ def _failed_check(server: Server, cluster: RecordedCluster) -> str:
 
 def _failed_signing(server: Server) -> str:
     """Return why the leader, with its own login, gets no certificate; or an empty string."""
-    # The server would answer a known name from its cache.
+    # A random name, because the server answers from its cache for a name that it knows.
     said = " ".join(server.run(_SIGN, server.url(f"agent/connect/ca/leaf/status-{token_hex(4)}")).split())
     remedy = "If this lasts for five minutes, delete the leader's pod"
     return said and f"Vault is ready, but the leader cannot sign a certificate ({said}). {remedy}"

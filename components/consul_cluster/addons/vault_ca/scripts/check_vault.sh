@@ -52,7 +52,7 @@ log_in() {
     role=$(setting .AuthMethod.Params.role) path=auth/$(setting .AuthMethod.MountPath)
     login=$(jq --null-input --arg role "$role" --rawfile jwt "$ACCOUNT_DIR/token" '{$role, $jwt}') || return
     said=$(call_vault "$path/login" "$login") || give_up "$said" "Vault refuses the login at $path with the role $role: $(echo "$said" | grep '"errors"')" \
-        "Correct vaultCa.role and vaultCa.authPath, or configure the Kubernetes auth method there, and create the role:" \
+        "Check vaultCa.role and vaultCa.authPath. If they are correct, configure the Kubernetes auth method, and create the role:" \
         "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role token_ttl=5m" \
         "It needs this policy:" "$POLICY"
     token=$(pick "$said" .auth.client_token) policies=$(pick "$said" '.auth.policies | join(", ")')
@@ -65,7 +65,7 @@ require_policy() {
     lacking=$(pick "$said" --argjson needed "$NEEDED" '.data as $has
         | [$needed | to_entries[] | select(.value - $has[.key] != []).key] | join(", ")') || return
     [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault ($policies) do not allow enough at $lacking." \
-        "Write these rules into the role's own policy, with vault policy write NAME FILE:" "$POLICY"
+        "Add these rules to one of them, other than default. The command vault policy write NAME FILE replaces the whole policy:" "$POLICY"
 }
 
 require_root() {
