@@ -295,19 +295,19 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
 
 
 def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault):
-    vault.run(ROLE.replace("token_ttl=5m", "token_ttl=90s"))
+    vault.run(ROLE.replace("token_ttl=5m", "token_ttl=2m"))
     vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
     assert re.search("leader cannot sign a certificate .*unknown role", status(stack))
     elect_another(consul)
-    wait_for("a certificate", lambda: consul.api(f"agent/connect/ca/leaf/new-{time.time_ns()}"))
-    # The leader has just logged in, so it keeps this token for another minute.
+    wait_for("a new intermediate CA", lambda: "No problems" in status(stack))
+    # The leader has just logged in, so it keeps this token for over a minute.
     vault.run("vault lease revoke -prefix -sync auth/kubernetes/login")
     assert re.search("leader cannot sign a certificate .*permission denied", status(stack))
     # The leader's first attempt to log in again fails.
     vault.run("vault operator seal")
-    time.sleep(90)
+    time.sleep(120)
     vault.unseal()
-    wait_for("a new login", lambda: "No problems" in status(stack), 150)
+    wait_for("a new login", lambda: "No problems" in status(stack), 180)
     vault.run(ROLE)
 
 

@@ -6,7 +6,6 @@ from concurrent.futures import Executor
 from contextlib import suppress
 from datetime import UTC, datetime
 from functools import partial
-from secrets import token_hex
 
 from consul_cluster.addons.mesh.names import MESH_LABELS
 from consul_cluster.addons.vault_ca import SCRIPTS
@@ -16,18 +15,13 @@ from consul_cluster.kubernetes.scripts import read_program
 from consul_cluster.operations.explain.facts import ask_envoy
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
+from consul_cluster.operations.status.signing import signing_error
 from consul_cluster.operations.terminal import OperationError
 
 # Each takes a call of kubectl.
 _MOST_PROXIES = 48
 
 _CHECK = 'sh -c "$1" 2>&1 || true'
-
-# Prints only an error, which is plain text. The JSON of a certificate has its private key.
-_SIGN = """
-said=$(api --max-time 20 "$1") || said="no answer: curl's exit code is $?"
-case $said in "{"*) ;; *) echo "$said" ;; esac
-"""
 
 
 def vault_problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Iterator[str]:
@@ -64,8 +58,7 @@ def _failed_check(server: Server, cluster: RecordedCluster) -> str:
 
 def _failed_signing(server: Server) -> str:
     """Return why the leader, with its own login, gets no certificate; or an empty string."""
-    # A random name, because the server answers from its cache for a name that it knows.
-    said = " ".join(server.run(_SIGN, server.url(f"agent/connect/ca/leaf/status-{token_hex(4)}")).split())
+    said = signing_error(server)
     remedy = "If this lasts for five minutes, delete the leader's pod"
     return said and f"Vault is ready, but the leader cannot sign a certificate ({said}). {remedy}"
 
