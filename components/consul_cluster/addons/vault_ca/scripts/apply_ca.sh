@@ -15,12 +15,13 @@ CHANGE='(env.VAULT | fromjson) as $vault | select(if $vault then .Provider != "v
 # `is LIVE CONDITION`: the condition gets the configuration of the running provider, and the declared one as $vault.
 is() { holds "$1" "(env.VAULT | fromjson) as \$vault | .Provider == \"vault\" and (.Config | $2)"; }
 
-# `configure JSON`: a request that has crashed the leader must not be repeated.
+# `configure JSON`: a request that has crashed the leader must not be repeated. An error that names a URL of Vault comes from a leader
+# that runs, even if it ends in EOF: a Vault that stores its data here loses its own connection when a client restarts.
 configure() {
     local said
     said=$(send PUT connect/ca/configuration "$1" --max-time 40 2>&1) && return
     echo "$said"
-    case $said in *EOF* | *"Empty reply"*) return "$REFUSED" ;; *) return 1 ;; esac
+    case $said in */v1/*) return 1 ;; *EOF* | *"Empty reply"*) return "$REFUSED" ;; *) return 1 ;; esac
 }
 
 # `log_in_again LIVE`: a leader that has not logged in to Vault crashes when Vault is to sign a new root (CrossSignCA in Consul's
