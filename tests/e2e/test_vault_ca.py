@@ -295,14 +295,18 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
 
 
 def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault):
+    def check_reported(cause):
+        assert "Vault is ready, but the leader cannot sign a certificate" in status(stack)
+        assert cause in consul.kubectl("logs", consul.leader())
+
     vault.run(ROLE.replace("token_ttl=5m", "token_ttl=2m"))
     vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
-    assert re.search("leader cannot sign a certificate .*unknown role", status(stack))
+    check_reported("unknown role")
     elect_another(consul)
     wait_for("a new intermediate CA", lambda: "No problems" in status(stack))
     # The leader has just logged in, so it keeps this token for over a minute.
     vault.run("vault lease revoke -prefix -sync auth/kubernetes/login")
-    assert re.search("leader cannot sign a certificate .*permission denied", status(stack))
+    check_reported("permission denied")
     # The leader's first attempt to log in again fails.
     vault.run("vault operator seal")
     time.sleep(120)

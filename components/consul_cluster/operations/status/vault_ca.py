@@ -59,7 +59,7 @@ def _failed_check(server: Server, cluster: RecordedCluster) -> str:
 def _failed_signing(server: Server) -> str:
     """Return why the leader, with its own login, gets no certificate; or an empty string."""
     said = signing_error(server)
-    remedy = "If this lasts for five minutes, delete the leader's pod"
+    remedy = "The leader's log has the cause. If this lasts for five minutes, delete the leader's pod"
     return said and f"Vault is ready, but the leader cannot sign a certificate ({said}). {remedy}"
 
 
