@@ -202,8 +202,8 @@ class Restart:
 
 @pytest.fixture(scope="module", params=RESTARTS)
 def restart(world: World, request: pytest.FixtureRequest) -> Restart:
-    """Return a restart that the pages promise to survive. After five restarts of other kinds, the tests fail."""
-    for attempt in range(5):
+    """Return a restart that the pages promise to survive. After three restarts of other kinds, the tests fail."""
+    for attempt in range(3):
         result = restarted(world, request.param, attempt)
         if not (result.outlasted_a_lock or result.denied_a_session):
             break
