@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Annotated, Self
 
 from cryptography import x509
-from pydantic import AfterValidator, model_validator
+from pydantic import AfterValidator, BeforeValidator, model_validator
 from pydantic.alias_generators import to_camel
 
 from consul_cluster.addons.peering.settings import PeerSettings
@@ -13,7 +13,7 @@ from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Setting, rolling
 from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import Host, SettingsModel, Word, has_valid_port, matching, only
-from consul_cluster.settings.written_forms import without_slash
+from consul_cluster.settings.written_forms import as_pem, without_slash
 
 _REQUIRED = ("address", "role", "root_pki_path", "intermediate_pki_path")
 
@@ -52,7 +52,7 @@ class VaultCa(SettingsModel):
     root_pki_path: _Path = ""
     intermediate_pki_path: _Path = ""
     auth_path: Annotated[_Path, only(bool, "a path in Vault, such as kubernetes")] = "kubernetes"
-    ca_certificate: Annotated[Word, AfterValidator(_certificates)] = ""
+    ca_certificate: Annotated[Word, BeforeValidator(as_pem), AfterValidator(_certificates)] = ""
     enabled: bool = True
 
     @property

@@ -1,6 +1,7 @@
 """The setting `vaultCa`, what it changes in the cluster, and when it may be removed."""
 
 import json
+from base64 import b64encode
 
 import pytest
 
@@ -104,8 +105,18 @@ def test_only_the_servers_and_the_check_can_log_in():
         assert {"name": "VAULT_CACERT_BYTES", "value": PEM["ca.crt"].strip()} in pod["containers"][0]["env"]
 
 
-def test_a_certificate_with_windows_line_ends_is_the_same_setting():
-    texts = (PEM["ca.crt"].strip(), PEM["ca.crt"].replace("\n", "\r\n"))
+@pytest.mark.parametrize(
+    "written",
+    [
+        lambda pem: pem.replace("\n", "\r\n"),
+        lambda pem: pem.replace("\n", "\\n"),
+        lambda pem: pem.replace("\n", " "),
+        lambda pem: b64encode(pem.encode()).decode(),
+    ],
+    ids=["windows", "escaped", "one line", "base64"],
+)
+def test_a_certificate_in_another_form_is_the_same_setting(written):
+    texts = (PEM["ca.crt"].strip(), written(PEM["ca.crt"]))
     clean, saved = (parse({"vaultCa": json.dumps(VAULT | {"caCertificate": text})}).vault_ca for text in texts)
     assert saved == clean
 
