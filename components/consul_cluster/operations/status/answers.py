@@ -200,6 +200,8 @@ def _paths(cluster: RecordedCluster) -> Iterator[str]:
         yield from ("acl/tokens", "acl/token/self", "acl/auth-methods")
     if cluster.settings.get("apiGateways"):
         yield from ("config/http-route?stale", "config/tcp-route?stale")
+    if cluster.vault_ca.is_on:
+        yield from ("connect/ca/configuration", "connect/ca/roots", "catalog/datacenters")
     yield from name_paths(cluster.settings).values()
 
 
