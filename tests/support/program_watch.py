@@ -64,7 +64,8 @@ def incomplete(consul: Consul) -> dict[str, list[str]]:
     checks: list[dict[str, str]] = call(consul, "health/state/any")
     failing = [check for check in checks if check["Status"] != "passing"]
     instance = itemgetter("ServiceName", "ServiceID", "Node")
-    healthy = Counter(name for name, _ in {each[:2] for each in {*map(instance, checks)} - {*map(instance, failing)}})
+    listed, sick = set(map(instance, checks)), set(map(instance, failing))
+    healthy = Counter(name for name, _ in {(name, service_id) for name, service_id, _ in listed - sick})
     return {
         name: [f"{check['Node']}: {check['Output']}" for check in failing if check["ServiceName"] == name]
         for name, count in INSTANCES.items()
