@@ -10,6 +10,7 @@ from tests.support.calibration import gap_limit, probed
 from tests.support.consul import Consul
 from tests.support.diagnosis import diagnosis
 from tests.support.local_kubernetes import local_kubernetes
+from tests.support.peers import Pair
 from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE, E2E_PRODUCTION, REGISTERING
 from tests.support.stack import Stack
@@ -20,9 +21,12 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 def pytest_runtest_makereport(item: pytest.Function) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     """Add the state of Kubernetes to the report of a failed test."""
     report = yield
-    cluster = item.funcargs.get("cluster")
-    if report.failed and isinstance(cluster, LocalKubernetes):
-        report.sections.append(("Kubernetes", diagnosis(cluster)))
+    fixtures = [item.funcargs.get("cluster")]
+    if isinstance(pair := item.funcargs.get("pair"), Pair):
+        fixtures += [site.cluster for site in pair]
+    if report.failed:
+        clusters = {each.name: each for each in fixtures if isinstance(each, LocalKubernetes)}
+        report.sections += [(f"Kubernetes {name}", diagnosis(cluster)) for name, cluster in clusters.items()]
     return report
 
 
