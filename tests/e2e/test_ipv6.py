@@ -3,7 +3,6 @@
 import ssl
 from collections.abc import Iterator
 from ipaddress import ip_address
-from pathlib import Path
 from typing import Any
 
 import httpx
@@ -24,7 +23,7 @@ from tests.support.mesh import (
     with_mesh,
 )
 from tests.support.operations import consul_cluster
-from tests.support.peers import add_meshes, clocks, sites, ticking
+from tests.support.peers import Pair, add_meshes, clocks, sites, ticking
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -115,14 +114,23 @@ def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack
         wait_for("transparent call", lambda: call(mesh, "deployment/front", "back:9080").startswith("back-"))
 
 
-def test_peers_connect_again_after_a_restart(cluster: LocalKubernetes, tmp_path: Path) -> None:
-    """Over the first connection, Consul sends addresses without brackets."""
-    pair = sites(tmp_path, cluster, cluster, clusterDomain=CLUSTER_DOMAIN)
+@pytest.fixture(scope="module")
+def pair(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Pair:
+    """Return two updated stacks with a mesh each. They are not yet connected."""
+    pair = sites(tmp_path_factory.mktemp("peers"), cluster, cluster, clusterDomain=CLUSTER_DOMAIN)
     add_meshes(pair)
     for site in pair:
         prepare(cluster, site.apps.namespace)
         site.update()
-    pair.peer()
+    return pair
+
+
+def test_peers_connect(pair: Pair) -> None:
+    assert "In stack west: SERVICE.service.east.peer.consul" in pair.peer()
+
+
+def test_peers_connect_again_after_a_restart(pair: Pair) -> None:
+    """Over the first connection, which the last test has made, Consul sends addresses without brackets."""
     east, west = (site.apps for site in pair)
     with clocks(pair), running_stores(east, 1), running_caller(west):
         with no_call_fails(west), ticking(pair):

@@ -390,18 +390,26 @@ def test_the_mesh_moves_to_a_ca_that_another_has_signed(stack, mesh, vault):
         wait_for_certificate_of("Team", mesh)
 
 
-def test_all_data_is_lost_and_restored(stack, consul, mesh, vault, tmp_path):
-    snapshot = tmp_path / "last.snap"
-    consul_cluster(stack, "snapshot", stack.name, snapshot)
+@pytest.fixture(scope="module")
+def last_snapshot(stack, tmp_path_factory):
+    file = tmp_path_factory.mktemp("snapshot") / "last.snap"
+    consul_cluster(stack, "snapshot", stack.name, file)
+    return file
+
+
+def test_recover_names_the_restore_when_all_data_is_lost(stack, consul, last_snapshot):
     for server in server_names(3):
         consul.run(server, "sh", "-c", "rm -r /consul/data/*")
     consul.kubectl("delete", "pods", *server_names(3), "--force", "--grace-period=0")
     wait_for("empty servers", lambda: all("has no data" in consul.kubectl("logs", each) for each in server_names(3)))
-    options = ("--yes", "--snapshot", snapshot, "--config-file", stack.settings_file)
+    options = ("--yes", "--snapshot", last_snapshot, "--config-file", stack.settings_file)
     printed = consul_cluster(stack, "recover", stack.name, *options, check=False)
     assert "The CA of the mesh has not changed" in printed
-    assert f"run consul-cluster restore {stack.name} {snapshot}" in " ".join(printed.split())
-    consul_cluster(stack, "restore", stack.name, snapshot, "--yes")
+    assert f"run consul-cluster restore {stack.name} {last_snapshot}" in " ".join(printed.split())
+
+
+def test_that_restore_brings_back_the_data_and_vault(stack, consul, mesh, vault, last_snapshot):
+    consul_cluster(stack, "restore", stack.name, last_snapshot, "--yes")
     vault.restart()
     stack.up()
     elect_another(consul)
