@@ -15,6 +15,9 @@ from typing import IO, Any, TypeVar
 ANSWER_SECONDS = 10
 """How long to wait for Kubernetes by default."""
 
+# The time-out of `subprocess.run` counts neither the start of a process nor its end.
+_OVERHEAD_SECONDS = 0.25
+
 NOT_INSTALLED = "kubectl is not on the PATH"
 
 Object = Mapping[str, Any]
@@ -49,7 +52,7 @@ class Kubectl:
 
     def run(self, *arguments: str, stdin: Input = None, stdout: IO[bytes] | None = None) -> str:
         """Return what kubectl prints, or write it to `stdout`."""
-        left = self.seconds if self.start is None else self.start + self.seconds - time.monotonic()
+        left = self.seconds - (0 if self.start is None else time.monotonic() - self.start + _OVERHEAD_SECONDS)
         late = KubectlError(f"kubectl did not answer within {self.seconds:.0f} s")
         if left <= 0:
             raise late
