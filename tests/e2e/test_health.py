@@ -3,6 +3,8 @@
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import pytest
+
 from tests.support.consul import Consul, wait_for
 from tests.support.stack import Stack
 from tests.support.strangers import forget, member
@@ -10,6 +12,7 @@ from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
+@pytest.mark.area("jobs")
 def test_a_check_runs_again_if_its_container_is_killed(cluster: LocalKubernetes, stack: Stack, consul: Consul) -> None:
     def kill() -> bool:
         running = consul.objects("pods", "--selector=app.kubernetes.io/name=consul-health")

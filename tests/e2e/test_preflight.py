@@ -148,6 +148,7 @@ def wait_until_named(stack: Stack, pattern: str) -> None:
     wait_for(pattern, lambda: re.search(pattern, stack.update_log.read_text()), 30)
 
 
+@pytest.mark.area("jobs")
 def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
 
@@ -168,6 +169,7 @@ def test_the_update_and_status_say_why_the_check_cannot_start(stack: Stack, cons
     assert consul.uids() == before
 
 
+@pytest.mark.area("jobs")
 @pytest.mark.parametrize(
     ("change", "kind", "reason"),
     [
