@@ -125,12 +125,19 @@ def pair(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> 
     return pair
 
 
-def test_peers_connect(pair: Pair) -> None:
-    assert "In stack west: SERVICE.service.east.peer.consul" in pair.peer()
+@pytest.fixture(scope="module")
+def handshake(pair: Pair) -> str:
+    """Connect the peers, and return what the command prints."""
+    return pair.peer()
 
 
+def test_peers_connect(handshake: str) -> None:
+    assert "In stack west: SERVICE.service.east.peer.consul" in handshake
+
+
+@pytest.mark.usefixtures("handshake")
 def test_peers_connect_again_after_a_restart(pair: Pair) -> None:
-    """Over the first connection, which the last test has made, Consul sends addresses without brackets."""
+    """Over the first connection, Consul sends addresses without brackets."""
     east, west = (site.apps for site in pair)
     with clocks(pair), running_stores(east, 1), running_caller(west):
         with no_call_fails(west), ticking(pair):
