@@ -84,9 +84,21 @@ def test_a_second_run_repeats_only_what_has_failed_or_changed(project):
     assert run(project)[:2] == (0, ["a", "b"])
 
 
+def test_another_consul_at_the_same_path_is_tested_again(project, monkeypatch):
+    monkeypatch.setenv("CONSUL_BINARY", str(binary := project / ".state/consul"))
+    for content, expected in (("one", ["a", "b"]), ("one", []), ("two", ["a", "b"])):
+        binary.write_text(content)
+        assert run(project)[:2] == (0, expected)
+
+
 def test_outside_a_checkout_every_area_runs(project):
     shutil.rmtree(project / ".git")
     assert [run(project)[:2] for _ in range(2)] == [(0, ["a", "b"])] * 2
+
+
+def test_in_a_folder_that_git_ignores_no_result_is_saved(project):
+    (project / ".gitignore").write_text("*")
+    assert "The result of a is not saved" in run(project)[2]
 
 
 def test_after_ctrl_c_the_summary_names_what_has_not_run_and_the_next_run_goes_on(project):

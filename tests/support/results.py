@@ -30,13 +30,16 @@ class Result:
 
 
 def fingerprint(project: Path) -> str:
-    """Return a hash of the files that Git does not ignore, and of the variables that change a run."""
+    """Return a hash of the files that Git does not ignore, of your own Consul, and of `_VARIABLES`."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
     try:
         listed = subprocess.run(command, cwd=project, capture_output=True, text=True, check=True).stdout
     except (OSError, subprocess.CalledProcessError):
+        listed = ""
+    if not listed:
         return str(uuid4())  # outside a Git checkout, no result is reused
-    files = [name for name in sorted(listed.split("\0")) if (project / name).is_file()]
+    names = [*sorted(listed.split("\0")), os.environ.get("CONSUL_BINARY", "")]
+    files = [name for name in names if (project / name).is_file()]
     hashes = {name: hashlib.sha256((project / name).read_bytes()).hexdigest() for name in files}
     return hashlib.sha256(json.dumps([hashes, [os.environ.get(name, "") for name in _VARIABLES]]).encode()).hexdigest()
 

@@ -31,9 +31,10 @@ _PROGRESS_SECONDS = 30
 
 @dataclass(frozen=True)
 class _Running:
-    """An area's pytest. It writes to `log`, or else to the terminal."""
+    """An area's pytest, and the fingerprint at its start. It writes to `log`, or else to the terminal."""
 
     process: subprocess.Popen[bytes]
+    version: str
     started: float
     log: Path | None
 
@@ -53,7 +54,7 @@ def next_area(waiting: Sequence[str], running: Sequence[str], jobs: int) -> str 
 
 def _start(name: str, *, shared: bool) -> _Running:
     area, log = AREAS[name], _RESULTS / f"{name}.log" if shared else None
-    for suffix in ("json", "xml"):
+    for suffix in ("json", "log", "xml"):
         (_RESULTS / f"{name}.{suffix}").unlink(missing_ok=True)
     print(f"Area {name}: {area.about}{f' ({log.relative_to(_PROJECT_DIR)})' if log else ''}", flush=True)
     command = [sys.executable, "-m", "pytest", *area.paths, f"--area={name}", "--durations=10"]
@@ -64,24 +65,26 @@ def _start(name: str, *, shared: bool) -> _Running:
         command = ["nice", "-n", str(_NICENESS), *command]
     if area.workers > 1:
         command += [f"--numprocesses={area.workers}", "--dist=loadfile"]
+    version = results.fingerprint(_PROJECT_DIR)
     with log.open("w") if log else nullcontext() as output:
         process = subprocess.Popen(command, cwd=_PROJECT_DIR, stdout=output, stderr=output)
-    return _Running(process, time.monotonic(), log)
+    return _Running(process, version, time.monotonic(), log)
 
 
-def _finish(name: str, running: _Running, version: str) -> Result:
+def _finish(name: str, running: _Running) -> Result:
     passed, seconds = running.process.returncode == 0, time.monotonic() - running.started
-    result = Result(version, passed, seconds, **results.counts(_RESULTS / f"{name}.xml"))
-    # If a file has changed during the run, nobody knows which version the area has tested.
-    if results.fingerprint(_PROJECT_DIR) == version:
+    result = Result(running.version, passed, seconds, **results.counts(_RESULTS / f"{name}.xml"))
+    if results.fingerprint(_PROJECT_DIR) == running.version:
         result.save(_RESULTS / f"{name}.json")
+    else:
+        print(f"The result of {name} is not saved: a file has changed while it ran, or this is not a Git checkout.")
     if running.log and not passed:
         print(running.log.read_text(errors="replace"))
     print(results.line(name, result), flush=True)
     return result
 
 
-def _run(names: Sequence[str], jobs: int, version: str) -> dict[str, Result]:
+def _run(names: Sequence[str], jobs: int) -> dict[str, Result]:
     """Run areas, and return the results of those that have ended. Ctrl-C stops the run."""
     waiting, running, ended = [*names], dict[str, _Running](), dict[str, Result]()
     shared, reported = min(jobs, len(names)) > 1, time.monotonic()
@@ -92,7 +95,7 @@ def _run(names: Sequence[str], jobs: int, version: str) -> dict[str, Result]:
                 running[name] = _start(name, shared=shared)
             time.sleep(0.5)
             for name in [name for name, area in running.items() if area.process.poll() is not None]:
-                ended[name] = _finish(name, running.pop(name), version)
+                ended[name] = _finish(name, running.pop(name))
             if shared and running and time.monotonic() > reported + _PROGRESS_SECONDS:
                 reported = time.monotonic()
                 print("  " + "; ".join(f"{name}: {area.progress()}" for name, area in running.items()), flush=True)
@@ -124,9 +127,10 @@ def main(value: str, *, jobs: int, again: bool) -> int:
     if not _built(remaining):
         return 1
     started = time.monotonic()
-    ended = dict.fromkeys(names) | passed | _run(remaining, jobs, version)
+    ended = dict.fromkeys(names) | passed | _run(remaining, jobs)
     lines = [results.line(name, result) + (" (earlier run)" * (name in passed)) for name, result in ended.items()]
-    print("", *lines, results.totals(ended, time.monotonic() - started), sep="\n")
+    totals = results.totals(ended, time.monotonic() - started) + " (without the time of earlier runs)" * bool(passed)
+    print("", *lines, totals, sep="\n")
     return 130 if None in ended.values() else int(not all(result and result.passed for result in ended.values()))
 
 
