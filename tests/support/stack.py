@@ -14,6 +14,7 @@ from typing import Any
 
 import yaml
 
+from tests.support import processes
 from tests.support.consul import Consul
 from tests.support.environment import clean_environment
 from tools import toolchain
@@ -148,16 +149,8 @@ class Stack:
     def _run(
         self, *arguments: str, cwd: Path, check: bool = True, timeout: float = 60, stdin: str | None = None
     ) -> subprocess.CompletedProcess[str]:
-        result = subprocess.run(
-            ["pulumi", *arguments, "--non-interactive"],
-            cwd=cwd,
-            env=self.environment,
-            input=stdin,
-            capture_output=True,
-            text=True,
-            check=False,
-            timeout=timeout,
-        )
+        command = ["pulumi", *arguments, "--non-interactive"]
+        result = processes.run(command, cwd=cwd, env=self.environment, stdin=stdin, timeout=timeout)
         if check and result.returncode != 0:
             raise AssertionError(f"pulumi {' '.join(arguments)}\n{result.stdout}{result.stderr}")
         return result
