@@ -78,7 +78,7 @@ def test_areas_are_named_in_any_case_with_commas_or_spaces(names, separator, cas
 
 @pytest.mark.parametrize("value", ["", "mseh", "mesh,mseh"])
 def test_an_unknown_area_is_refused_with_the_list(value):
-    with pytest.raises(SystemExit, match=f"(?s)AREA = {value}.* cannot be used.*mesh-faults"):
+    with pytest.raises(SystemExit, match=f"(?s)mesh-faults.*AREA = {value}.* cannot be used"):
         chosen(value)
 
 

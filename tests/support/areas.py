@@ -57,6 +57,6 @@ def chosen(value: str) -> list[str]:
     names = value.lower().replace(",", " ").split()
     if not names or not {*names} <= {*AREAS, *groups}:
         about = {name: area.about for name, area in AREAS.items()} | DEPTHS | {"all": "every depth but `deep`"}
-        listed = "".join(f"\n  {name:23}{text}" for name, text in about.items())
-        sys.exit(f"AREA = {value or '(not set)'} cannot be used; allowed: one or more of these, with commas:{listed}")
+        listed = "".join(f"  {name:23}{text}\n" for name, text in about.items())
+        sys.exit(f"{listed}AREA = {value or '(not set)'} cannot be used; allowed: names from this list, with commas")
     return [*dict.fromkeys(area for name in names for area in groups.get(name, [name]))]
