@@ -26,7 +26,7 @@ RUNS ?= 3
 # JOBS is how many areas of tests run at a time: two by default.
 RUN_AREAS = $(VENV)/python -m tests.support.runner --jobs="$(JOBS)"
 # Without AGAIN=1, the areas that have passed with the same files are skipped.
-RESUME_AREAS = $(RUN_AREAS) $(if $(filter-out 0,$(AGAIN)),--again)
+RESUME_AREAS = $(RUN_AREAS) $(if $(filter-out 0 no false,$(AGAIN)),--again)
 # Like Python's -m, but Ctrl-C ends with a message instead of a traceback.
 MODULE := -m tools.make.interruptible
 PIP_INSTALL := $(VENV)/python $(MODULE) pip install
@@ -66,7 +66,7 @@ unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they n
 	@$(RUN_AREAS) --again unit
 
 .PHONY: test
-test: lint ## Run the quick tests, and try the stack dev on a local Kubernetes
+test: lint ## Run lint and the quick tests, and try the stack dev on a local Kubernetes
 	@$(RUN_AREAS) --again mission
 
 # Python then compiles only the modules that the tests import.

@@ -40,9 +40,9 @@ def project(tmp_path):
     return tmp_path
 
 
-def started(project, *arguments):
+def started(project, *arguments, options=""):
     (project / ".state/ran").write_text("")
-    env = os.environ | {"PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": ""}
+    env = os.environ | {"PYTEST_ADDOPTS": options, "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": ""}
     command = [sys.executable, "-m", "tests.support.runner", "all", *arguments]
     return subprocess.Popen(
         command,
@@ -61,9 +61,9 @@ def ran(project):
     return sorted((project / ".state/ran").read_text().split())
 
 
-def run(project, *arguments):
+def run(project, *arguments, options=""):
     """Return the exit status, the areas that have run, and the output in one line."""
-    runner = started(project, *arguments)
+    runner = started(project, *arguments, options=options)
     printed = " ".join(runner.communicate(timeout=120)[0].split())
     return runner.returncode, ran(project), printed
 
@@ -82,6 +82,16 @@ def test_a_second_run_repeats_only_what_has_failed_or_changed(project):
     assert run(project, "--again")[:2] == (0, ["a", "b"])
     (project / "new.txt").write_text("not committed")
     assert run(project)[:2] == (0, ["a", "b"])
+    (project / "new.txt").chmod(0o755)
+    assert run(project)[:2] == (0, ["a", "b"])
+
+
+@pytest.mark.parametrize("options", ["--collect-only", "-k nothing"])
+def test_an_area_fails_if_none_of_its_tests_has_run(project, options):
+    status, areas, printed = run(project, options=options)
+    assert (status, areas) == (1, [])
+    assert "The area a fails, because none of its tests has run." in printed
+    assert printed.endswith(f"min, with PYTEST_ADDOPTS='{options}'")
 
 
 def test_another_consul_at_the_same_path_is_tested_again(project, monkeypatch):

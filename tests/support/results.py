@@ -29,6 +29,11 @@ class Result:
         file.write_text(json.dumps(asdict(self)))
 
 
+def variables() -> list[str]:
+    """Return those of `_VARIABLES` that are set, as NAME='VALUE'."""
+    return [f"{name}={os.environ[name]!r}" for name in _VARIABLES if os.environ.get(name)]
+
+
 def fingerprint(project: Path) -> str:
     """Return a hash of the files that Git does not ignore, of your own Consul, and of `_VARIABLES`."""
     command = ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
@@ -41,7 +46,8 @@ def fingerprint(project: Path) -> str:
     names = [*sorted(listed.split("\0")), os.environ.get("CONSUL_BINARY", "")]
     files = [name for name in names if (project / name).is_file()]
     hashes = {name: hashlib.sha256((project / name).read_bytes()).hexdigest() for name in files}
-    return hashlib.sha256(json.dumps([hashes, [os.environ.get(name, "") for name in _VARIABLES]]).encode()).hexdigest()
+    executable = [name for name in files if os.access(project / name, os.X_OK)]
+    return hashlib.sha256(json.dumps([hashes, executable, variables()]).encode()).hexdigest()
 
 
 def saved(file: Path, version: str) -> Result | None:

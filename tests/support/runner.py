@@ -72,14 +72,18 @@ def _start(name: str, *, shared: bool) -> _Running:
 
 
 def _finish(name: str, running: _Running) -> Result:
-    passed, seconds = running.process.returncode == 0, time.monotonic() - running.started
-    result = Result(running.version, passed, seconds, **results.counts(_RESULTS / f"{name}.xml"))
+    counts = results.counts(_RESULTS / f"{name}.xml")
+    tested = counts.get("tests", 0) > counts.get("skipped", 0)
+    passed = tested and running.process.returncode == 0
+    result = Result(running.version, passed, time.monotonic() - running.started, **counts)
     if results.fingerprint(_PROJECT_DIR) == running.version:
         result.save(_RESULTS / f"{name}.json")
     else:
         print(f"The result of {name} is not saved: a file has changed while it ran, or this is not a Git checkout.")
     if running.log and not passed:
         print(running.log.read_text(errors="replace"))
+    if not tested:
+        print(f"The area {name} fails, because none of its tests has run.")
     print(results.line(name, result), flush=True)
     return result
 
@@ -130,7 +134,7 @@ def main(value: str, *, jobs: int, again: bool) -> int:
     ended = dict.fromkeys(names) | passed | _run(remaining, jobs)
     lines = [results.line(name, result) + (" (earlier run)" * (name in passed)) for name, result in ended.items()]
     totals = results.totals(ended, time.monotonic() - started) + " (without the time of earlier runs)" * bool(passed)
-    print("", *lines, totals, sep="\n")
+    print("", *lines, ", with ".join([totals, *results.variables()]), sep="\n")
     return 130 if None in ended.values() else int(not all(result and result.passed for result in ended.values()))
 
 
