@@ -1,5 +1,7 @@
 """The sidecar's script, in the shell of Consul's image, against a real Consul."""
 
+import json
+import re
 import signal
 import subprocess
 import time
@@ -66,6 +68,32 @@ def test_a_failed_check_without_output_makes_the_instance_critical(tmp_path: Pat
     ):
         wait_for("sidecar that accepts the failure", lambda: "not checked yet" in (tmp_path / "log").read_text(), 30)
         assert status(agent) == "critical"
+
+
+def test_an_instance_returns_to_its_first_client_after_a_round_and_with_new_checks(tmp_path: Path) -> None:
+    program = PROGRAM.replace("round_seconds=30", "round_seconds=10")
+    log = tmp_path / "log"
+    with dev_agent(tmp_path) as agent, sidecar(agent, NEVER_CHECKED, "127.0.0.2\n127.0.0.1\n", program):
+        wait_for("registration at the second client", lambda: status(agent) == "passing")
+        started = time.monotonic()
+        command = [*agent.process.args, "-node=first", "-bind=127.0.0.2", "-client=127.0.0.2"]
+        with (
+            in_background(command, stdout=subprocess.DEVNULL),
+            httpx.Client(base_url=agent.api.base_url.copy_with(host="127.0.0.2"), headers=agent.api.headers) as first,
+        ):
+            # What a client that was cut off has: the instance, whose check has failed.
+            old = json.loads((tmp_path / "sent").read_text().replace('"passing"', '"critical"'))
+
+            def has_old_registration() -> bool:
+                with suppress(httpx.TransportError):
+                    return first.put("agent/service/register", json=old).is_success
+                return False
+
+            wait_for("old registration", has_old_registration)
+            said = wait_for("return", lambda: re.search("at first: (.*)", log.read_text()))
+            assert said[1] == "passing"
+            # The sidecar's clock has whole seconds.
+            assert time.monotonic() - started > 9
 
 
 def last_start_of_curl(agent: DevAgent) -> int:

@@ -23,6 +23,8 @@ node='' rounds=0 failed='' failures=0
 verdict='' maintenance='' status=critical
 # The process of the blocking query, and the hash that it waits with.
 watching='' hash=''
+# The time from which the first client has known a leader in each round, while the instance is at another one.
+first_is_back_at=''
 
 # Sort addresses in an order of this instance's own. A new address changes the first one of few instances (rendezvous hashing).
 rank() (
@@ -43,12 +45,17 @@ next_client() {
     read -r client <clients
 }
 
-# Go back to the first client once it knows a leader, so that all clients have about as many instances.
+# Go back to the first client once it has known a leader for a whole round, so that all clients have about as many instances.
+# After a network partition, its delayed writes can overwrite the status in the catalog, and only a new registration corrects that.
 return_to_first_client() {
-    local first
+    local first back_at="$first_is_back_at"
     read -r first <clients
+    first_is_back_at=''
     [ "$first" != "$client" ] && (client=$first; call_client GET status/leader --max-time 2) && grep -q : answer || return
-    client=$first state=absent
+    first_is_back_at=${back_at:-$(now)}
+    [ $(($(now) - first_is_back_at)) -ge "$round_seconds" ] || return
+    client=$first state=absent first_is_back_at=''
+    call_client PUT "agent/service/deregister/$instance" || true
 }
 
 # Print curl's options for further rounds, until the configuration is due, if there is nothing else to do: most of a round's cost
@@ -171,8 +178,7 @@ make_round() {
     call_client PUT "agent/check/pass/$instance:sidecar" --max-time "$change_seconds" || return
     [ "$rounds" -gt "$settled_after" ] || remove_copies
     failures=0 failed=''
-    # Not in the first seconds after a move: the first client may answer, and yet refuse the instance.
-    [ "$rounds" -lt 2 ] || [ "$pod" != running ] || ! return_to_first_client || return 0
+    [ "$pod" != running ] || ! return_to_first_client || return 0
     watch_instance && rounds=$((rounds + 1))
 }
 
