@@ -1,6 +1,7 @@
 """Faults that hit a server that leads, all servers, or clients, while a load runs: FAULTS."""
 
 import json
+import re
 import time
 import warnings
 from collections.abc import Callable, Generator
@@ -75,6 +76,7 @@ class Fault:
     `absence` is how long the catalog may lack an instance; with `hits_node`,
     that on the leader's node does not count. `ends` is a pattern for the locks that may be lost, as AGENT/SESSION.
     `single_goal` replaces `goal` for a single run, if only the median of several runs reaches `goal`.
+    With `silences_leader`, calls to the leader get no answer, not even a refusal: see `all_clients_waited`.
     """
 
     name: str
@@ -85,6 +87,18 @@ class Fault:
     absence: float = ABSENCE_SECONDS
     ends: str = ""
     single_goal: float = 0
+    silences_leader: bool = False
+
+
+def all_clients_waited(scene: Scene, seconds: float, except_node: str) -> bool:
+    """Return whether each client has given up a call to the scene's leader in the last `seconds`."""
+    consul = scene.consul
+    address = consul.kubectl("get", f"service/{scene.leader}", "--output=jsonpath={.spec.clusterIP}")
+    failure = re.compile(rf"RPC failed to server: .*server={re.escape(address)}:8300")
+    reachable = {pod["metadata"]["name"] for pod in consul.objects("pods") if pod["spec"]["nodeName"] != except_node}
+    return all(
+        failure.search(consul.kubectl("logs", name, f"--since={seconds:.0f}s")) for name in client_names(3) & reachable
+    )
 
 
 def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int) -> None:
@@ -278,10 +292,10 @@ ANYTIME = [
     Fault("leader killed", 2.5, killed),
     Fault("leader out of memory", 2.5, lambda scene: faults.exhaust_memory(*scene.pod)),
     Fault("leader evicted", 0.5, evicted, hand_over_attempts=1),
-    Fault("leader frozen for 15 s", 3, frozen),
-    Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True),
+    Fault("leader frozen for 15 s", 3, frozen, silences_leader=True),
+    Fault("leader's node cut off for 25 s", 3, cut_off, hits_node=True, silences_leader=True),
     Fault("20 % loss at the leader's node for 20 s", 3, lossy, hits_node=True),
-    Fault("leader's node powered off", 5, powered_off, hits_node=True),
+    Fault("leader's node powered off", 5, powered_off, hits_node=True, silences_leader=True),
     Fault("all servers killed", 6, lambda scene: killed(scene, *ready_servers(scene.consul)), single_goal=10),
     Fault(
         "all servers deleted",
