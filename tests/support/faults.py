@@ -95,10 +95,8 @@ def all_clients_waited(scene: Scene, seconds: float, except_node: str) -> bool:
     consul = scene.consul
     address = consul.kubectl("get", f"service/{scene.leader}", "--output=jsonpath={.spec.clusterIP}")
     failure = re.compile(rf"RPC failed to server: .*server={re.escape(address)}:8300")
-    reachable = {pod["metadata"]["name"] for pod in consul.objects("pods") if pod["spec"]["nodeName"] != except_node}
-    return all(
-        failure.search(consul.kubectl("logs", name, f"--since={seconds:.0f}s")) for name in client_names(3) & reachable
-    )
+    clients = [pod["metadata"]["name"] for pod in consul.agents("client") if pod["spec"]["nodeName"] != except_node]
+    return all(failure.search(consul.kubectl("logs", name, f"--since={seconds:.0f}s")) for name in clients)
 
 
 def check_hand_over(scene: Scene, stop: Callable[[Scene], object], attempts: int) -> None:
