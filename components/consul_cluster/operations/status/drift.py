@@ -1,8 +1,9 @@
 """Compare the objects in a stack's state with those in Kubernetes. Pure.
 
-A declared field has changed if its value differs from that in the state, which includes what admission rewrites in each
-of Pulumi's requests. Secret values are encrypted in the state. But whoever changes or removes a field also takes it
-from its field manager: https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
+A declared field has changed if its value is neither the declared one nor the recorded one. The recorded value includes
+what admission rewrites in each of Pulumi's requests, but the provider can record an object's previous version.
+Secret values are encrypted in the state. But whoever changes or removes a field also takes it from its field manager:
+https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
 """
 
 import json
@@ -73,7 +74,7 @@ def _revision(subject: Object) -> str | None:
 
 
 def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterator[str]:
-    """Yield the declared paths at which the live value is not the recorded one, except those with a secret."""
+    """Yield the declared paths whose live value is neither declared nor recorded, except those with a secret."""
     if all(isinstance(each, dict) for each in (declared, recorded, live)) and _SECRET not in recorded:
         for key in declared:
             yield from _other_values(declared[key], recorded.get(key), live.get(key), f"{path}.{key}")
@@ -81,7 +82,7 @@ def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterato
     elif all(isinstance(each, list) for each in (declared, recorded, live)) and len(recorded) == len(live):
         for index, items in enumerate(zip(declared, recorded, live, strict=False)):
             yield from _other_values(*items, f"{path}[{index}]")
-    elif recorded != live and _SECRET not in str(recorded):
+    elif live not in (declared, recorded) and _SECRET not in str(recorded):
         yield path
 
 

@@ -93,6 +93,15 @@ def test_a_field_that_pulumi_no_longer_owns_is_compared_by_value():
     assert drift(recorded | {"__ignoreChanges": ["spec.selector"]}, changed, "consul") == ""
 
 
+def test_the_declared_value_is_no_change_if_the_state_has_an_older_one():
+    def service(label):
+        return {"kind": "Service", "metadata": {"name": "a", "labels": {"b": label}}}
+
+    recorded = service("old") | {"__inputs": service("declared")}
+    assert drift(recorded, service("declared"), "consul") == ""
+    assert "was changed by somebody else, in metadata.labels.b" in drift(recorded, service("other"), "consul")
+
+
 def test_a_null_in_a_list_is_no_change():
     recorded = managed() | {"items": [{"a": 1.0}], "__inputs": {"items": [{"a": 1}]}}
     assert drift(recorded, managed() | {"items": [{"a": 1, "creationTimestamp": None}]}, "consul") == ""
