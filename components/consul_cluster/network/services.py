@@ -73,12 +73,13 @@ class Services:
 def create_services(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Services:
     """Create the Services of a cluster: one for each agent that keeps its address, and others for groups of agents.
 
-    `pulumi up` need not wait for their endpoints: the health check waits for the agents.
+    `pulumi up` need not wait for their endpoints: the health check waits for the agents. If the provider waits for a
+    headless Service, it can record the version that its update has just replaced.
     """
     naming, settings = cluster.naming, cluster.settings
     servers = Service(
         naming.name,
-        metadata=service_metadata(cluster, naming.name, SERVER),
+        metadata=service_metadata(cluster, naming.name, SERVER, SKIP_AWAIT),
         spec={
             # A server is ready only with a leader, so servers must find each other before they are ready.
             "publish_not_ready_addresses": True,
@@ -91,14 +92,13 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
     by_server = {pod: _create_own(cluster, SERVER, pod, opts) for pod in naming.server_pods(settings.server_replicas)}
     by_client = {pod: _create_own(cluster, CLIENT, pod, opts) for pod in _stable_clients(naming, settings)}
     to_clients: ServiceSpecArgsDict = {"selector": naming.labels(CLIENT), "ports": _API_PORTS}
-    every_node = settings.client_kind == DAEMON_SET
-    if every_node:
+    if settings.client_kind == DAEMON_SET:
         to_clients["internal_traffic_policy"] = "Local"
     else:
         to_clients["cluster_ip"] = "None"
     clients = Service(
         naming.clients,
-        metadata=service_metadata(cluster, naming.clients, CLIENT, SKIP_AWAIT if every_node else None),
+        metadata=service_metadata(cluster, naming.clients, CLIENT, SKIP_AWAIT),
         spec=to_clients,
         opts=opts,
     )
