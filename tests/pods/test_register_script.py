@@ -1,6 +1,5 @@
 """The sidecar's script, in the shell of Consul's image, against a real Consul."""
 
-import json
 import re
 import signal
 import subprocess
@@ -82,7 +81,7 @@ def test_an_instance_returns_to_its_first_client_after_a_round_and_with_new_chec
             httpx.Client(base_url=agent.api.base_url.copy_with(host="127.0.0.2"), headers=agent.api.headers) as first,
         ):
             # What a client that was cut off has: the instance, whose check has failed.
-            old = json.loads((tmp_path / "sent").read_text().replace('"passing"', '"critical"'))
+            old = {"ID": "web-1", "Name": "web", "Check": {"CheckID": "web-1", "TTL": "1h"}}
 
             def has_old_registration() -> bool:
                 with suppress(httpx.TransportError):
@@ -90,6 +89,8 @@ def test_an_instance_returns_to_its_first_client_after_a_round_and_with_new_chec
                 return False
 
             wait_for("old registration", has_old_registration)
+            # The sidecar would take a check without an output for one that has not run, and renew it anyway.
+            first.put("agent/check/fail/web-1", params={"note": "cut off"}).raise_for_status()
             said = wait_for("return", lambda: re.search("at first: (.*)", log.read_text()))
             assert said[1] == "passing"
             # The sidecar's clock has whole seconds.
