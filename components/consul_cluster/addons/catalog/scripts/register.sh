@@ -39,14 +39,14 @@ fetch_clients() { fetch_config && rank <addresses >ranked && mv ranked clients; 
 # Take the first client that has not failed, or else start over.
 next_client() {
     local address
-    failed="$failed $client" state=absent
+    failed="$failed $client" state=absent first_is_back_at=''
     while read -r address; do among "$address" "$failed" || { client=$address; return; }; done <clients
     failed=''
     read -r client <clients
 }
 
 # Go back to the first client once it has known a leader for a whole round, so that all clients have about as many instances.
-# After a network partition, its delayed writes can overwrite the status in the catalog, and only a new registration corrects that.
+# A client that was cut off can have delayed writes, which would overwrite the new status. It also keeps its failed checks.
 return_to_first_client() {
     local first back_at="$first_is_back_at"
     read -r first <clients
