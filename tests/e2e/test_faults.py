@@ -17,7 +17,8 @@ from tests.support.load import Load, allowed_gap
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# The gap if all clients use a silent server at once. A call waits 8 s, or 10 s for a connection, and a worker 1.5 s.
+# The gap in seconds if all clients use a silent server at once. A client waits 8 s for an answer, or 10 s for a
+# connection. The load's own timeout of 1.5 s can shift either end of the gap.
 SHORTEST_STALL, LONGEST_STALL = 7, 12
 
 

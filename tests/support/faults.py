@@ -91,7 +91,7 @@ class Fault:
 
 
 def all_clients_waited(scene: Scene, seconds: float, except_node: str) -> bool:
-    """Return whether each client has given up a call to the scene's leader in the last `seconds`."""
+    """Return whether each client outside `except_node` has logged a failed call to the leader in the last `seconds`."""
     consul = scene.consul
     address = consul.kubectl("get", f"service/{scene.leader}", "--output=jsonpath={.spec.clusterIP}")
     failure = re.compile(rf"RPC failed to server: .*server={re.escape(address)}:8300")

@@ -73,8 +73,8 @@ class Services:
 def create_services(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Services:
     """Create the Services of a cluster: one for each agent that keeps its address, and others for groups of agents.
 
-    `pulumi up` need not wait for their endpoints: the health check waits for the agents. If the provider waits for a
-    headless Service, it can record the version that its update has just replaced.
+    `pulumi up` need not wait for their endpoints: the health check waits for the agents. Waiting can also do harm:
+    after an update of a headless Service, the provider can save the Service's previous version from its cache.
     """
     naming, settings = cluster.naming, cluster.settings
     servers = Service(

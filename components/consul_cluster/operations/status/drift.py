@@ -1,7 +1,9 @@
 """Compare the objects in a stack's state with those in Kubernetes. Pure.
 
 A declared field has changed if its value is neither the declared one nor the recorded one. The recorded value includes
-what admission rewrites in each of Pulumi's requests, but the provider can record an object's previous version.
+what admission rewrites in each of Pulumi's requests, but the provider can record an object's previous version. Until
+the next refresh, a field that such an update has removed counts as changed.
+
 Secret values are encrypted in the state. But whoever changes or removes a field also takes it from its field manager:
 https://kubernetes.io/docs/reference/using-api/server-side-apply/#field-management
 """
