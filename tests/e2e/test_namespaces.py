@@ -45,9 +45,11 @@ def test_another_kubernetes_cluster_is_refused(stacks: tuple[Stack, Stack], clus
     stack.mark_healthy()
     # Without its namespace, this Kubernetes is like another one.
     Consul(cluster.kubeconfig, NAMESPACE).kubectl("delete", "namespace", NAMESPACE)
-    assert "Kubernetes has no namespace shared" in refusal(stack)
-    # What the message says for a deleted namespace.
+    assert "This Kubernetes has none of the objects" in refusal(stack)
     stack.pulumi("refresh", "--yes")
+    assert "This Kubernetes has none of the objects" in refusal(stack)
+    # What the message says for a deleted namespace.
+    stack.environment["CONSUL_CLUSTER_RECREATE"] = "true"
     stack.preview()
 
 

@@ -12,6 +12,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import update_of
 from consul_cluster.checks import facts as facts_module
 from consul_cluster.checks.facts import Facts, observe
+from consul_cluster.checks.location import Found
 from consul_cluster.checks.plan import decide
 from tests.support.add_ons import added
 from tests.support.graph import stash
@@ -32,10 +33,11 @@ def facts_of(settings, state=None, **more):
 
 
 def observed_plan(settings, state):
-    """Return the plan from the answers of the `kubectl` on the PATH."""
+    """Return the plan for the stack's own Kubernetes, from the answers of the `kubectl` on the PATH."""
 
     async def plan():
-        with patch.multiple(facts_module, read_state=lambda: state, require_engine=lambda: None):
+        own = {"read_state": lambda: state, "require_engine": lambda: None, "locate": lambda *_: Found.OWN}
+        with patch.multiple(facts_module, **own):
             return decide(settings, observe("consul", settings, pulumi.ResourceOptions(), AddOns().contribute))
 
     return asyncio.run(plan())

@@ -5,6 +5,9 @@ from collections.abc import Iterator, Sequence
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.refusals import Refusal
 
+RECREATES = "CONSUL_CLUSTER_RECREATE"
+"""The environment variable with which an update creates a cluster that Kubernetes has lost, with the same keys."""
+
 _LOST_STATE = Refusal(
     "the first `pulumi up` of a stack, if the namespace already has a cluster of the same name",
     "the running agents would get new keys and tokens, and could not talk to each other",
@@ -23,7 +26,14 @@ _MISSING_NAMESPACE = Refusal(
     "any change, if Kubernetes no longer has the namespace or the objects of a cluster that was healthy",
     "the kubeconfig's current context may show another Kubernetes cluster, and the update would create a second, empty "
     "Consul cluster there",
-    "Choose the right context; or, if the namespace was deleted, run pulumi refresh, then pulumi up again",
+    "Choose the right context; or, if the namespace or its Kubernetes cluster was deleted, run pulumi refresh, then "
+    f"{RECREATES}=true pulumi up",
+)
+_OTHER_CLUSTER = Refusal(
+    "any change, if the namespace has a cluster of the same name with other keys",
+    "the kubeconfig's current context may show another Kubernetes cluster, and the update would overwrite the keys of "
+    "the Consul cluster there",
+    "Choose the right context. If it is right, check that kubectl works, which compares the keys",
 )
 _FORGOTTEN_ALIAS = Refusal(
     "another parent of the component, without an alias",
@@ -46,6 +56,7 @@ _BLOCKED_RESTART = Refusal(
 LIVE_REFUSALS = (
     _USED_NAMESPACE,
     _MISSING_NAMESPACE,
+    _OTHER_CLUSTER,
     _LOST_STATE,
     _FORGOTTEN_ALIAS,
     _REPLACED_PROVIDER,
@@ -131,6 +142,14 @@ def another_kubernetes(naming: Naming) -> str:
     return (
         f"This Kubernetes has none of the objects of the cluster {naming.name} in the namespace {naming.namespace}: "
         f"{_MISSING_NAMESPACE.reason}. {_MISSING_NAMESPACE.way}"
+    )
+
+
+def another_cluster(naming: Naming) -> str:
+    """Return the message for a provider whose Kubernetes has another stack's cluster in the place of this one."""
+    return (
+        f"The cluster {naming.name} in the namespace {naming.namespace} of this Kubernetes does not belong to this "
+        f"stack: {_OTHER_CLUSTER.reason}. {_OTHER_CLUSTER.way}"
     )
 
 

@@ -14,10 +14,9 @@ from consul_cluster.basics.identity import INSTANCE_LABEL, selector
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.own_state import own_state
-from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, children
 from consul_cluster.changes.update import ADOPTS, Update, update_of
+from consul_cluster.checks.location import Found, locate
 from consul_cluster.contribution import Contribution, Question
-from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
@@ -27,8 +26,6 @@ from consul_cluster.live.obstacles import read_members, read_volumes
 from consul_cluster.settings import CoreSettings
 
 _MOST_PROCESSES = 8
-
-_WITNESSES = ("kubernetes:core/v1:Service", "kubernetes:core/v1:PersistentVolumeClaim")
 
 S = TypeVar("S", bound=CoreSettings)
 
@@ -54,8 +51,8 @@ class Facts:
     platform: Platform = field(default_factory=Platform)
     objects: Sequence[Object] = ()
     """The StatefulSets, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
-    is_here: bool | None = None
-    """Whether the provider's Kubernetes has objects of the stack's state; None if nobody can tell."""
+    found: Found | None = None
+    """What the provider's Kubernetes has in the place of a cluster that has given it its keys, if this is known."""
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
 
@@ -81,6 +78,7 @@ def observe(
     own = Question("the cluster's volumes and addresses", _objects, (naming,)) if update.healthy else None
     answers = _ask(dict.fromkeys(filter(None, (*platform, own, *of_add_ons))), opts)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
+    has_keys = update.healthy or update.filled_secrets
     return Facts(
         naming,
         state,
@@ -93,7 +91,7 @@ def observe(
         without_upsert=result_of(provider_without_upsert(opts)),
         platform=Platform(*(question and answers[question] for question in platform)),
         objects=objects or (),
-        is_here=_is_here(naming, state, objects, opts) if update.healthy else None,
+        found=locate(naming, state, update, objects, opts) if has_keys and not update.adopts else None,
         answers=answers,
     )
 
@@ -111,22 +109,6 @@ def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[
 
     with ThreadPoolExecutor(_MOST_PROCESSES) as pool:
         return dict(zip(questions, pool.map(ask, questions), strict=True))
-
-
-def _is_here(
-    naming: Naming, state: State, objects: Sequence[Object] | None, opts: pulumi.ResourceOptions
-) -> bool | None:
-    """Look for an object that no other Kubernetes has: by its UID, or by a generated name, which a backup keeps."""
-    generated = [each["metadata"]["name"] for each in children(state, CONFIG_MAP_TYPE) if each.get("immutable")]
-    if not generated:
-        return None
-    if objects is not None:
-        marks = {*generated, *(each["metadata"]["uid"] for kind in _WITNESSES for each in children(state, kind))}
-        return any(marks & {each["metadata"]["name"], each["metadata"]["uid"]} for each in objects)
-    try:
-        return any(result_of(exists(CONFIG_MAP_TYPE, f"{naming.namespace}/{name}", opts)) for name in generated)
-    except NoAnswerError:
-        return None
 
 
 def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:

@@ -11,11 +11,12 @@ from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
-from consul_cluster.changes.live_refusals import another_kubernetes, blocked
+from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked
 from consul_cluster.changes.record import CA_KEY
 from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
+from consul_cluster.checks.location import Found
 from consul_cluster.consul.merged_config import initial_ca_options, refused_configs, unequal_limits
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
@@ -51,6 +52,7 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     """Return the plan. Raises RunError if the cluster cannot have its provider, its name, a setting or a change."""
     naming, platform, depends = facts.naming, facts.platform, bool(facts.opts.depends_on)
     _check_declaration(declared, facts)
+    _check_location(facts)
     settings = with_storage(declared, facts.update, platform, depends=depends)
     moves, adopts = moved_agents(naming, facts.objects), facts.update.adopts
     # The volumes are part of the update's record.
@@ -111,14 +113,20 @@ def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
         raise SettingsError(problems)
 
 
+def _check_location(facts: Facts) -> None:
+    """Raise RunError if this is another Kubernetes. A cluster that was never healthy may move to an empty one."""
+    if facts.found is Found.OTHER:
+        raise pulumi.RunError(another_cluster(facts.naming))
+    if facts.found is Found.NOTHING and facts.update.healthy:
+        raise pulumi.RunError(another_kubernetes(facts.naming))
+
+
 def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[Move], facts: Facts) -> list[str]:
-    """Raise RunError if this is another Kubernetes, or if servers would stop and stay down. Return warnings.
+    """Raise RunError if servers would stop and stay down. Return warnings.
 
     The servers' guard looks again before any restart, but by then the agents' ConfigMap may have been replaced.
     """
     naming = facts.naming
-    if facts.is_here is False and not update.adopts:
-        raise pulumi.RunError(another_kubernetes(naming))
     servers = by_name(facts.objects, "StatefulSet").get(naming.name)
     found = [each.text for find in (deleted_storage, detached_pods) if servers for each in find(servers, facts.objects)]
     restarts = update.last.restarts_servers(settings) or any(move.config_map == naming.addresses for move in moves)

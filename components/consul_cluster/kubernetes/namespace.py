@@ -78,8 +78,13 @@ def is_foreign(data: _Data, update: Update) -> bool:
     """
     if not data or not update.healthy:
         return bool(data)
-    key = base64.b64decode(data.get(GOSSIP_KEY, "")).decode(errors="replace")
-    return bool(key) and fingerprint(key) not in update.last.values.values()
+    return gossip_fingerprint(data) not in ("", *update.last.values.values())
+
+
+def gossip_fingerprint(data: _Data) -> str:
+    """Return the fingerprint of the gossip key in a Secret's data; an empty string if it has none. Pure."""
+    key = base64.b64decode((data or {}).get(GOSSIP_KEY, "")).decode(errors="replace")
+    return key and fingerprint(key)
 
 
 def not_replaced(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:

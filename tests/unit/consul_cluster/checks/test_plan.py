@@ -3,10 +3,12 @@
 import copy
 
 import pulumi
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.checks.location import Found
 from consul_cluster.checks.plan import decide
 from consul_cluster.contribution import Question
 from tests.support.graph import development
@@ -41,7 +43,7 @@ def outcome(declared, **facts):
 @seeded
 @given(ordinals, ordinals, st.sampled_from(RESTARTING + HARMLESS), st.booleans())
 def test_deleted_storage_is_always_named_and_refuses_only_a_restart(claims, volumes, change, degraded):
-    decided = outcome(development(**change, allow_degraded=degraded), objects=live(claims, volumes), is_here=True)
+    decided = outcome(development(**change, allow_degraded=degraded), objects=live(claims, volumes))
     affected = {each for each in claims | volumes if each < 3}
     assert isinstance(decided, str) is bool(affected and change in RESTARTING and not degraded)
     said = decided if isinstance(decided, str) else "\n".join(decided.warnings)
@@ -62,7 +64,7 @@ def test_what_is_unknown_refuses_nothing_and_is_named_in_one_line(subjects, chan
     answers = {Question(subject, print): KubectlError("forbidden") for subject in subjects}
     known = data.draw(st.lists(st.sampled_from(live()), unique_by=id))
     plan = outcome(development(**change), objects=known, answers=answers)
-    assert plan.update == outcome(development(**change), objects=live(), is_here=True).update
+    assert plan.update == outcome(development(**change), objects=live(), found=Found.OWN).update
     assert (plan.warnings, len(plan.notes)) == ([], bool(subjects))
     assert all(subject in plan.notes[0] for subject in subjects)
 
@@ -70,8 +72,15 @@ def test_what_is_unknown_refuses_nothing_and_is_named_in_one_line(subjects, chan
 @seeded
 @given(ordinals, st.sampled_from(RESTARTING + HARMLESS), st.booleans())
 def test_another_kubernetes_is_refused_whatever_the_settings_say(claims, change, degraded):
-    refusal = outcome(development(**change, allow_degraded=degraded), objects=live(claims), is_here=False)
-    assert "This Kubernetes has none of the objects" in refusal
+    declared = development(**change, allow_degraded=degraded)
+    assert "This Kubernetes has none of the objects" in outcome(declared, objects=live(claims), found=Found.NOTHING)
+    assert "does not belong to this stack" in outcome(declared, objects=live(claims), found=Found.OTHER)
+
+
+def test_a_cluster_that_was_never_healthy_may_move_but_not_onto_another_one():
+    assert decide(development(), facts_of(development(), found=Found.NOTHING)).update.creates
+    with pytest.raises(pulumi.RunError, match="does not belong to this stack"):
+        decide(development(), facts_of(development(), found=Found.OTHER))
 
 
 @seeded
