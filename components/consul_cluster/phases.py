@@ -33,6 +33,7 @@ from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
+from consul_cluster.kubernetes.lock import create_lock, create_lock_policy
 from consul_cluster.kubernetes.namespace import create_namespace, not_replaced, refuse_unknown
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
@@ -147,6 +148,9 @@ def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Founda
     files = create_agent_files(cluster, added, secrets, opts)
     acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, added.acl_steps, opts)
     create_disruption_budgets(cluster, opts)
+    if plan.locks:
+        claims = storage.claim_names(cluster.naming.server_pods(settings.server_replicas))
+        steps.done(create_lock_policy(cluster, claims, opts))
     steps.done(
         *create_service_accounts(cluster, workload_names(cluster.naming, settings, added), opts),
         *create_network_policies(cluster, added, opts),
@@ -241,6 +245,11 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
         routed=has_hostname(route, host) if route else has_host(ingress, host),
         stanzas=base.added.agent_config,
     )
+
+
+def lock(plan: Plan, base: Foundation, steps: Steps) -> None:
+    """Lock the cluster. Nothing may be declared later."""
+    create_lock(base.cluster, closes=plan.locks, opts=steps.last())
 
 
 def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> HealthyCore:

@@ -32,6 +32,10 @@ class Storage:
     claim: ClaimArgs
     sub_path: pulumi.Output[str] | None
 
+    def claim_names(self, servers: Sequence[str]) -> list[str]:
+        """Return the names of the claims of these servers."""
+        return [f"{self.name}-{server}" for server in servers]
+
 
 def create_storage(cluster: Cluster, opts: pulumi.ResourceOptions) -> Storage:
     """Create a claim for each server, and a PersistentVolume for each of `storage_nodes`.

@@ -5,7 +5,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL
+from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, INSTANCE_LABEL, NAME_LABEL, PROJECT
 
 # A Service's name must be an RFC 1035 label. A CronJob's name may have 52 characters, and the longest one is
 # NAME-snapshot-test: https://kubernetes.io/docs/concepts/workloads/controllers/cron-jobs/
@@ -62,6 +62,21 @@ class Naming:
     def formed(self) -> str:
         """Return the name of the ConfigMap that exists from when the cluster was healthy once."""
         return f"{self.name}-formed"
+
+    @property
+    def lock(self) -> str:
+        """Return the name of the ConfigMap that a destroy deletes before all other objects."""
+        return f"{self.name}-lock"
+
+    @property
+    def lock_annotation(self) -> str:
+        """Return the annotation that the namespace has while the cluster is locked."""
+        return f"{PROJECT}/lock-{self.name}"
+
+    @property
+    def unlock(self) -> Sequence[str]:
+        """Return the arguments of kubectl that open the lock until the next update."""
+        return ["annotate", "namespace", self.namespace, f"{self.lock_annotation}-"]
 
     @property
     def addresses(self) -> str:

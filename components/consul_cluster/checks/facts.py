@@ -20,6 +20,7 @@ from consul_cluster.contribution import Contribution, Question
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
+from consul_cluster.kubernetes.lock import LOCK_TYPE, lock_obstacle
 from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
 from consul_cluster.live.findings import by_name
 from consul_cluster.live.obstacles import read_members, read_volumes
@@ -53,6 +54,9 @@ class Facts:
     """The StatefulSets, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
     found: Found | None = None
     """What the provider's Kubernetes has in the place of a cluster that has given it its keys, if this is known."""
+    lock_obstacle: str | KubectlError = ""
+    """Why Kubernetes would refuse the lock, or was not asked; empty if the cluster has a lock, or can get one."""
+    previews: bool = False
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
 
@@ -76,7 +80,8 @@ def observe(
     )
     of_add_ons = (question for inquiry in added.inquiries for question in inquiry.questions)
     own = Question("the cluster's volumes and addresses", _objects, (naming,)) if update.healthy else None
-    answers = _ask(dict.fromkeys(filter(None, (*platform, own, *of_add_ons))), opts)
+    lock = None if LOCK_TYPE in update.types else Question("permission for the lock", lock_obstacle, (naming,))
+    answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     has_keys = update.healthy or update.filled_secrets
     return Facts(
@@ -92,6 +97,8 @@ def observe(
         platform=Platform(*(question and answers[question] for question in platform)),
         objects=objects or (),
         found=locate(naming, state, update, objects, opts) if has_keys and not update.adopts else None,
+        lock_obstacle=answers[lock] if lock else "",
+        previews=pulumi.runtime.is_dry_run(),
         answers=answers,
     )
 

@@ -21,6 +21,7 @@ from consul_cluster.consul.merged_config import initial_ca_options, refused_conf
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
+from consul_cluster.kubernetes.lock import unlocked
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, detached_pods, moved_agents
@@ -44,6 +45,8 @@ class Plan:
     moves: Sequence[Move]
     depends: bool
     """Whether the component depends on other resources, which may change Kubernetes before it."""
+    locks: bool
+    """Whether the update locks the cluster."""
     warnings: Sequence[str]
     notes: Sequence[str]
 
@@ -71,8 +74,10 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     if problems := [*(each for each in judged if isinstance(each, Problem)), *(() if depends else lacking)]:
         raise SettingsError(problems)
 
+    locks, unprotected = _lock(settings, facts)
     warnings = [
         *live,
+        *(unprotected if settings.production else ()),
         *(f"Unless a resource in depends_on changes this, {problem}" for problem in lacking),
         *_warnings(settings, update, given, facts),
         *facts.added.warnings,
@@ -81,10 +86,19 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     ]
     unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
     notes = (facts.connected and not_checked(unanswered), not declared.names_storage and described_storage(settings))
-    said = [note for note in notes if note]
+    said = [*filter(None, notes), *(() if settings.production else unprotected)]
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
-    return Plan(naming, settings, update, facts.added, given, outputs, moves, depends, warnings, said)
+    return Plan(naming, settings, update, facts.added, given, outputs, moves, depends, locks, warnings, said)
+
+
+def _lock(settings: CoreSettings, facts: Facts) -> tuple[bool, list[str]]:
+    """Return whether the update locks the cluster, and a message if it cannot."""
+    obstacle = facts.lock_obstacle
+    if isinstance(obstacle, KubectlError) and (facts.previews or not facts.connected):
+        # The update will ask. Without a cluster, a preview shows what a new stack usually gets.
+        return facts.update.creates and not facts.connected, []
+    return not obstacle, [unlocked(settings, str(obstacle))] if obstacle else []
 
 
 def _check_declaration(settings: CoreSettings, facts: Facts) -> None:

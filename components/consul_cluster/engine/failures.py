@@ -47,7 +47,7 @@ def fail_with_children(component: pulumi.Resource, message: str) -> pulumi.Outpu
     """
 
     async def check() -> None:
-        if any(await asyncio.gather(*map(has_failed, _custom_resources(component)))):
+        if any(await asyncio.gather(*map(has_failed, custom_resources(component)))):
             await _other_requests()
             raise pulumi.RunError(message)
 
@@ -80,8 +80,9 @@ async def _other_requests() -> None:
         await asyncio.wait(pending)
 
 
-def _custom_resources(parent: pulumi.Resource) -> Iterator[pulumi.Resource]:
+def custom_resources(parent: pulumi.Resource) -> Iterator[pulumi.Resource]:
+    """Yield the resources of providers that are declared below a parent so far."""
     for child in parent._childResources:  # pyright: ignore[reportPrivateUsage]
         if isinstance(child, pulumi.CustomResource):
             yield child
-        yield from _custom_resources(child)
+        yield from custom_resources(child)

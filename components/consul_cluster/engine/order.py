@@ -5,7 +5,7 @@ from typing import Any, TypeVar
 
 import pulumi
 
-from consul_cluster.engine.failures import has_failed
+from consul_cluster.engine.failures import custom_resources, has_failed
 
 _beside = 0
 
@@ -26,6 +26,10 @@ class Steps:
     def next(self, *others: pulumi.Resource) -> pulumi.ResourceOptions:
         """Return the options of a child of the component that depends on the steps so far, and on `others`."""
         return pulumi.ResourceOptions(parent=self._component, depends_on=[*self._done, *others])
+
+    def last(self) -> pulumi.ResourceOptions:
+        """Return the options of a child that depends on all children so far, so that a destroy deletes it first."""
+        return pulumi.ResourceOptions(parent=self._component, depends_on=[*custom_resources(self._component)])
 
     def beside(self, *others: pulumi.Resource) -> pulumi.ResourceOptions:
         """Return the options of a child that may wait for `others`, and therefore starts at the same time.

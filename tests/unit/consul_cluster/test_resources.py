@@ -31,9 +31,9 @@ ALTERNATIVES = {
 STACKS = ENVIRONMENTS | {"everything": development(**EVERYTHING), "alternatives": development(**ALTERNATIVES)}
 
 _COMMON = """
-    CertRequest ConfigMap ConsulCluster ConsulClusterOutputs Job LocallySignedCert Namespace NetworkPolicy
-    PersistentVolumeClaim PodDisruptionBudget PrivateKey RandomPassword Secret SecretPatch SelfSignedCert Service
-    ServiceAccount Stash StatefulSet
+    CertRequest ConfigMap ConsulCluster ConsulClusterOutputs Job LocallySignedCert Namespace NamespacePatch
+    NetworkPolicy PersistentVolumeClaim PodDisruptionBudget PrivateKey RandomPassword Secret SecretPatch SelfSignedCert
+    Service ServiceAccount Stash StatefulSet ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
 """
 KINDS = {
     "development": f"{_COMMON} Ingress PersistentVolume RandomId".split(),
@@ -41,7 +41,7 @@ KINDS = {
     "everything": f"""
         {_COMMON} ClusterRole ClusterRoleBinding CronJob Deployment Ingress MutatingAdmissionPolicy
         MutatingAdmissionPolicyBinding PersistentVolume PodMonitor PriorityClass PrometheusRule RandomId
-        Role RoleBinding ServiceMonitor ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
+        Role RoleBinding ServiceMonitor
     """.split(),
     # Its other kinds are in the stacks above, or have the fingerprint of a CA that is new in each run.
     "alternatives": ["Certificate", "CertificateRequest", "ConfigMapPatch", "DaemonSet"],

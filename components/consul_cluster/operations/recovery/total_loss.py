@@ -51,8 +51,9 @@ def form_cluster(
         # A file that cannot be restored must not stop the recovery halfway.
         with temporary_server(server, snapshot) as temporary:
             registrations = registrations_in(temporary, cluster.vault_ca)
-    # The ACL Job creates the tokens, and the end of the update creates the ConfigMap again.
-    update = ["--stack", stack, *options, *(f"--replace=**Job::{job}" for job in (naming.acl, naming.health))]
+    jobs = [f"--replace=**Job::{job}" for job in (naming.acl, naming.health)]
+    # The ACL Job creates the tokens, and the end of the update creates the ConfigMap again and closes the lock.
+    update = ["--stack", stack, *options, "--refresh", *jobs]
     # An update that fails must not stop the recovery halfway either.
     run_in_terminal(["pulumi", "preview", *update])
     if not yes:
@@ -60,6 +61,8 @@ def form_cluster(
     if {*look(stack, cluster).values()} != {EMPTY}:
         raise OperationError("The servers have changed meanwhile: run the command again")
     print(f"The servers form a new cluster {data}", flush=True)
+    if any(naming.lock_annotation in each["metadata"].get("annotations", ()) for each in cluster.objects):
+        server.kubectl(*naming.unlock)
     # Without the ConfigMap, servers without data do not wait for a leader. The clients restart too, because they do not
     # trust Consul's own CA of the new cluster.
     server.kubectl("delete", "configmap", naming.formed, "--ignore-not-found")
