@@ -85,5 +85,5 @@ def _declare(plan: Plan, add_ons: AddOns, failure: Failure, steps: Steps) -> Par
     healthy = phases.check_health(base, agents, steps)
     parts = phases.open_up(base, agents, healthy, steps)
     add_ons.create(phases.healthy_core(base, agents, healthy, steps))
-    phases.lock(plan, base, steps)
+    phases.protect(plan, base, healthy, steps)
     return parts

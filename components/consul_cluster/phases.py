@@ -1,7 +1,8 @@
 """The phases of every update. What each changes, and why in this order: agents/README.md, Update."""
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+from operator import itemgetter
 
 import pulumi
 from pulumi_kubernetes.apps.v1 import StatefulSet
@@ -38,6 +39,7 @@ from consul_cluster.kubernetes.namespace import create_namespace, not_replaced, 
 from consul_cluster.kubernetes.priority_class import create_priority_class
 from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
+from consul_cluster.live.retention import retain_volumes
 from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
@@ -247,9 +249,14 @@ def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Step
     )
 
 
-def lock(plan: Plan, base: Foundation, steps: Steps) -> None:
-    """Lock the cluster. Nothing may be declared later."""
-    create_lock(base.cluster, closes=plan.locks, opts=steps.last())
+def protect(plan: Plan, base: Foundation, healthy: pulumi.Stash, steps: Steps) -> None:
+    """Keep production's volumes when their claims are deleted, and lock the cluster. Nothing may be declared later."""
+    cluster, naming = base.cluster, plan.naming
+    if plan.settings.production and plan.settings.storage_class:
+        claims = base.storage.claim_names(naming.server_pods(plan.update.servers_so_far))
+        retained = retain_volumes(naming.namespace, claims, healthy, base.opts)
+        cluster = replace(cluster, namespace=pulumi.Output.all(cluster.namespace, retained).apply(itemgetter(0)))
+    create_lock(cluster, closes=plan.locks, opts=steps.last())
 
 
 def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> HealthyCore:

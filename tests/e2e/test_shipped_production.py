@@ -78,13 +78,20 @@ def test_a_write_survives_a_deleted_pod_and_a_rolling_update(prod: Stack, consul
     prod.preview("--expect-no-changes")
 
 
-def test_the_data_remains_until_the_namespace_is_deleted(prod: Stack, consul: Consul, cluster: LocalKubernetes) -> None:
+def test_the_data_remains_until_its_volumes_are_deleted(prod: Stack, consul: Consul, cluster: LocalKubernetes) -> None:
     kept = volumes(consul)
     prod.destroy_protected()
     assert [claim["status"]["phase"] for claim in consul.objects("persistentvolumeclaims")] == ["Bound"] * 3
     assert volumes(consul) == kept
     assert all((folder(cluster, volume) / "raft").is_dir() for volume in kept.values())
 
+    # The StorageClass deletes volumes with their claims.
     consul.kubectl("delete", "namespace", NAMESPACE)
+    assert volumes(consul) == kept
+    assert all((folder(cluster, volume) / "raft").is_dir() for volume in kept.values())
+
+    # The last step of docs/how-to/operations/teardown.md.
+    names = [each["metadata"]["name"] for each in consul.objects("persistentvolumes")]
+    consul.kubectl("patch", "pv", *names, "--patch", '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}')
     wait_for("deleted volumes", lambda: not volumes(consul), 120)
     assert not [volume for volume in kept.values() if folder(cluster, volume).exists()]

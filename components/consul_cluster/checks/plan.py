@@ -25,6 +25,7 @@ from consul_cluster.kubernetes.lock import unlocked
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, detached_pods, moved_agents
+from consul_cluster.live.retention import deletable_volumes, described_retention
 from consul_cluster.network.services import unknown_services
 from consul_cluster.settings import PROJECT, CoreSettings, Problem, SettingsError
 from consul_cluster.settings.generations import generation_name
@@ -85,7 +86,12 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
         *(each for each in judged if isinstance(each, str)),
     ]
     unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
-    notes = (facts.connected and not_checked(unanswered), not declared.names_storage and described_storage(settings))
+    deletable = deletable_volumes(facts.objects) if settings.production and settings.storage_class else []
+    notes = (
+        facts.connected and not_checked(unanswered),
+        not declared.names_storage and described_storage(settings),
+        described_retention(deletable) if deletable else "",
+    )
     said = [*filter(None, notes), *(() if settings.production else unprotected)]
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)

@@ -61,7 +61,7 @@ def locked_objects(naming: Naming, settings: CoreSettings, claims: Sequence[str]
 
 
 def policy_spec(naming: Naming, environment: str, objects: Sequence[str]) -> dict[str, Any]:
-    """Return the spec of the policy that denies deleting the `objects` while their namespace has the annotation. Pure."""
+    """Return the spec of the policy that keeps the `objects` while their namespace has the annotation. Pure."""
     rules = [
         {"apiGroups": [group], "apiVersions": ["v1"], "resources": resources, "operations": ["DELETE"]}
         for group, resources in _KINDS.items()
@@ -75,7 +75,7 @@ def policy_spec(naming: Naming, environment: str, objects: Sequence[str]) -> dic
     )
     message = (
         f"The {environment} cluster {naming.name} is locked, so that only its own stack can destroy it. Check kubectl "
-        "config current-context. If you mean to delete from this cluster, open the lock until its next update: "
+        "config current-context. If the context is right, open the lock until its next update: "
         f"kubectl {' '.join(naming.unlock)}"
     )
     return {

@@ -11,7 +11,7 @@ from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.checks.location import Found
 from consul_cluster.checks.plan import decide
 from consul_cluster.contribution import Question
-from tests.support.graph import development
+from tests.support.graph import development, production
 from tests.support.live_objects import addresses, claim, servers, service, volume
 from tests.support.plans import facts_of, healthy_state
 
@@ -90,6 +90,15 @@ def test_the_decision_changes_no_fact_and_ignores_their_order(claims, moved, ran
     shuffled, before = random.sample(objects, len(objects)), copy.deepcopy(objects)
     assert outcome(development(), objects=objects) == outcome(development(), objects=shuffled)
     assert objects == before
+
+
+def test_production_announces_which_volumes_it_keeps_from_being_deleted_with_their_claims():
+    objects = live()
+    objects[3]["spec"]["persistentVolumeReclaimPolicy"] = "Retain"
+    plan = decide(production(), facts_of(production(), healthy_state(production()), objects=objects))
+    assert plan.notes == [
+        "The volumes pv-1, pv-2, pv-3, pv-4 get the reclaim policy Retain, so that they outlive their claims"
+    ]
 
 
 def test_a_service_without_an_address_moves_no_agent():
