@@ -30,7 +30,7 @@ def test_a_namespace_of_others_is_refused(stacks: tuple[Stack, Stack], cluster: 
     assert "shared exists, and belongs to consul of the stack" in second.refused()
     managed = [resource for resource in second.deployment() if not resource.get("external")]
     assert not [resource for resource in managed if resource["type"].startswith("kubernetes:")]
-    # The namespace of a destroyed production stack remains, and so does that of an interrupted first update.
+    # The namespace of a destroyed stack remains, and so does that of an interrupted first update.
     first.lose_state()
     first.preview()
 

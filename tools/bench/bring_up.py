@@ -96,7 +96,7 @@ def _restart_with_kubectl(consul: Consul) -> None:
 
 
 def _destroy(stack: Stack, consul: Consul) -> float:
-    """Return the seconds of `pulumi destroy`. Then delete what production retains."""
+    """Return the seconds of `pulumi destroy`. Then delete what it retains."""
     stack.pulumi("state", "unprotect", "--all", "--yes")
     taken = seconds(lambda: stack.pulumi("destroy", "--yes", "--skip-preview"))
     consul.kubectl("delete", "namespace", stack.settings["namespace"], "--ignore-not-found", timeout=180)

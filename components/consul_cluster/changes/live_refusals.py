@@ -17,10 +17,10 @@ _LOST_STATE = Refusal(
 
 _USED_NAMESPACE = Refusal(
     "the first `pulumi up` of a stack, if its namespace exists and something else created it",
-    "the stack would deny the connections of all other pods there, and `pulumi destroy` of a development stack would "
-    "delete the namespace with everything in it",
-    "Choose another namespace; or set createNamespace to false to share this one: docs/how-to/platform.md; or, if the "
-    "stack's state is lost, recover it: docs/how-to/operations/recover.md",
+    "the stack would deny the connections of all other pods there",
+    "Choose another namespace; or, if a destroyed stack has left this one, delete it with kubectl; or set "
+    "createNamespace to false to share it: docs/how-to/platform.md; or, if the stack's state is lost, recover it: "
+    "docs/how-to/operations/recover.md",
 )
 _MISSING_NAMESPACE = Refusal(
     "any change, if Kubernetes no longer has the namespace or the objects of a cluster that was healthy",

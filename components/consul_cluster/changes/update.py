@@ -221,13 +221,13 @@ def _prepares(settings: CoreSettings, confirmed: Mark) -> bool:
 
 
 def _check_owner(settings: CoreSettings, before: Mapping[str, Any], *, has_namespace: bool) -> None:
-    """Raise RunError if the stack would delete the namespace that it goes on to use, or take over that of others."""
+    """Raise RunError if the stack would give up the namespace that it goes on to use, or take over that of others."""
     if settings.create_namespace:
         changes = before.get("namespace") == settings.namespace and not before.get("createNamespace", True)
     else:
         changes = has_namespace
     if changes:
-        # Also if the cluster was never healthy: Pulumi deletes a namespace last, with the new objects in it.
+        # Also if the cluster was never healthy: Pulumi deletes a namespace that an earlier version has not retained.
         raise pulumi.RunError(f"{PROJECT}:createNamespace cannot change: {FIXED['createNamespace']}. Set it back")
 
 

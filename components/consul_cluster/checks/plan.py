@@ -176,7 +176,7 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
     if facts.without_upsert:
         yield (
             f"pulumi-kubernetes {facts.without_upsert} fails to create an object that exists. So pulumi up cannot "
-            "continue an interrupted update, use an existing namespace for an add-on, or create a destroyed production "
-            "stack again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
+            "continue an interrupted update, use an existing namespace for an add-on, or create a destroyed stack "
+            "again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
             "Provider, set its argument upsert_existing_objects"
         )

@@ -109,7 +109,7 @@ def not_replaced(cluster: Cluster, opts: pulumi.ResourceOptions) -> pulumi.Resou
 def create_namespace(naming: Naming, settings: CoreSettings, update: Update, opts: pulumi.ResourceOptions) -> Cluster:
     """Create the namespace, unless the settings say that it exists. Return the cluster in it.
 
-    In production `pulumi destroy` keeps it: deleting it would delete the volumes' claims.
+    `pulumi destroy` keeps it, because it may have objects of the user, and in production the volumes' claims.
 
     A preview raises RunError if others have created the namespace. An update has called `refuse_takeover`.
     """
@@ -134,7 +134,7 @@ def create_namespace(naming: Naming, settings: CoreSettings, update: Update, opt
             "labels": naming.labels() | _POD_SECURITY,
             "annotations": owner_annotations(_owner(naming)),
         },
-        opts=protected(retained(opts, when=settings.production), when=update.protects_data),
+        opts=protected(retained(opts, when=True), when=update.protects_data),
     )
 
     def name(metadata: ObjectMeta) -> str:

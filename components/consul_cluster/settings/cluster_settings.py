@@ -59,9 +59,7 @@ class ClusterSettings(Topic):
             purpose="Whether the stack creates the namespace. If false, it must exist, and may contain other objects; "
             "the stack then creates no namespace for an add-on either",
             allowed="true or false",
-            change=refused(
-                "Pulumi would delete the namespace with everything in it, or take over one that it did not create"
-            ),
+            change=refused("the stack would give up its own namespace, or take over one that it did not create"),
         ),
     ] = True
     datacenter: Annotated[

@@ -22,7 +22,15 @@ def test_the_readmes_program_creates_a_production_cluster_under_the_policies(clu
     consul.wait_healthy()
     assert consul.objects("ingresses") == []
     assert "because it is protected" in stack.pulumi("destroy", "--yes", check=False).stdout
-    consul.kubectl("delete", "namespace", consul.namespace, "--wait=false")
+    deletion = ("delete", "namespace", consul.namespace, "--wait=false")
+    refusal = consul.kubectl(*deletion, check=False)
+    assert "The production cluster consul is locked" in refusal
+    # The StorageClass deletes volumes with their claims.
+    volumes = [each["spec"] for each in consul.objects("persistentvolumes")]
+    own = [each["persistentVolumeReclaimPolicy"] for each in volumes if each["claimRef"]["namespace"] == "consul"]
+    assert own == ["Retain"] * 3
+    consul.kubectl(*refusal.rpartition("kubectl ")[2].split())
+    consul.kubectl(*deletion)
 
 
 def test_a_yaml_program_creates_a_cluster_and_destroys_it(cluster, tmp_path):
@@ -33,4 +41,4 @@ def test_a_yaml_program_creates_a_cluster_and_destroys_it(cluster, tmp_path):
     consul = Consul(cluster.kubeconfig, "consul-yaml")
     assert len(consul.alive()) == 5
     stack.pulumi("destroy", "--yes", "--skip-preview")
-    assert consul.namespace not in consul.kubectl("get", "namespaces,persistentvolumes")
+    assert consul.namespace not in consul.kubectl("get", "persistentvolumes")

@@ -1,11 +1,13 @@
-"""`pulumi destroy` removes the stack dev."""
+"""`pulumi destroy` removes the stack dev, and nothing else."""
 
 
-def test_destroy_leaves_no_namespace_and_no_volume(stack, consul):
+def test_destroy_leaves_only_the_namespace_and_what_the_user_has_put_there(stack, consul):
     def objects():
-        return consul.kubectl("get", "namespaces,persistentvolumes", "--output=name").split()
+        kinds = "all,secrets,pvc,networkpolicies,pv,validatingadmissionpolicies,validatingadmissionpolicybindings"
+        return consul.kubectl("get", kinds, "--output=name").split()
 
-    assert f"namespace/{consul.namespace}" in objects()
+    consul.kubectl("create", "secret", "generic", "own", "--from-literal=key=value")
+    assert "statefulset.apps/consul" in objects()
     stack.pulumi("destroy", "--yes")
-    assert [name for name in objects() if consul.namespace in name or name.startswith("persistentvolume/")] == []
+    assert objects() == ["secret/own"]
     assert stack.deployment() == []
