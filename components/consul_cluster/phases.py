@@ -20,7 +20,7 @@ from consul_cluster.agents.agent_files import (
 from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
 from consul_cluster.changes.guard import create_guard, mark_healthy
-from consul_cluster.changes.record import USED_ADD_ONS
+from consul_cluster.changes.record import USED_ADD_ONS, Accessors
 from consul_cluster.checks.plan import Plan
 from consul_cluster.checks.servers_guard import ServersGuard
 from consul_cluster.consul.acl_tokens import Token, all_tokens
@@ -54,11 +54,11 @@ from consul_cluster.trust.keys import Keys, create_keys
 
 @dataclass(frozen=True)
 class Credentials:
-    """The keys and tokens of an update. `revoked` are the accessor IDs of tokens that are no longer declared."""
+    """The keys and tokens of an update."""
 
     keys: Keys
     tokens: Mapping[str, Token]
-    revoked: pulumi.Output[list[str]]
+    accessors: pulumi.Output[Accessors]
 
 
 @dataclass(frozen=True)
@@ -130,11 +130,11 @@ def guard(plan: Plan, steps: Steps) -> Credentials:
     """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
     name, settings, update, added = plan.naming.name, plan.settings, plan.update, plan.added
     keys = create_keys(name, settings, plan.given_cas, update, steps.next())
-    tokens = all_tokens(plan.naming, settings, added.tokens)
-    accessors = declared_accessors(tokens, keys)
+    tokens = all_tokens(plan.naming, settings, added.tokens, plan.accessors.revoked)
+    accessors = declared_accessors(tokens, keys, plan.accessors)
     recorded = {**added.record, USED_ADD_ONS: [*added.used]}
     steps.done(create_guard(name, update, recorded, keys.fingerprints, accessors, steps.next()))
-    return Credentials(keys, tokens, accessors.apply(update.revoked))
+    return Credentials(keys, tokens, accessors)
 
 
 def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Foundation:
@@ -148,7 +148,7 @@ def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Founda
     storage = create_storage(cluster, opts)
     services = create_services(cluster, added, opts)
     files = create_agent_files(cluster, added, secrets, opts)
-    acl = create_acl(cluster, credentials.tokens, keys, credentials.revoked, added.acl_steps, opts)
+    acl = create_acl(cluster, credentials.tokens, keys, credentials.accessors, added.acl_steps, opts)
     create_disruption_budgets(cluster, opts)
     if plan.locks:
         claims = storage.claim_names(cluster.naming.server_pods(settings.server_replicas))

@@ -27,7 +27,9 @@ def test_a_services_token_is_revoked_when_it_is_no_longer_declared(stack: Stack,
     finally:
         stack.configure(stack.settings | {"serviceTokens": tokens})
         stack.up()
-    assert "web" in web.consul("acl", "token", "read", "-self")
+    assert "ACL not found" in web.consul("acl", "token", "read", "-self", check=False)
+    new = Consul(consul.kubeconfig, consul.namespace, stack.outputs()["serviceTokens"]["web"])
+    assert "web" in new.consul("acl", "token", "read", "-self")
     after = consul.uids()
     assert after == before, "an agent was restarted"
 

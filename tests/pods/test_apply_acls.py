@@ -7,7 +7,12 @@ from uuid import uuid4
 
 import pytest
 
-from consul_cluster.consul.acl_tokens import ACCESS_POLICY_PREFIX, INITIAL_MANAGEMENT, LOGIN_DESCRIPTION
+from consul_cluster.consul.acl_tokens import (
+    ACCESS_POLICY_PREFIX,
+    DESCRIPTION_PREFIX,
+    INITIAL_MANAGEMENT,
+    LOGIN_DESCRIPTION,
+)
 from consul_cluster.jobs import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.loopback_cluster import TOKEN, LoopbackCluster, loopback_cluster
@@ -47,6 +52,7 @@ def apply(cluster: LoopbackCluster, policies=None, tokens=(), revoked=(), **othe
         (folder / name).write_text(text)
     environment = dict.fromkeys(("LOGINS", "NAMESPACE_LOGINS", "ACCESS_LOGINS"), "") | {
         "ACL_DIR": str(folder),
+        "DESCRIPTION_PREFIX": DESCRIPTION_PREFIX,
         "INITIAL_MANAGEMENT": INITIAL_MANAGEMENT,
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
@@ -71,7 +77,8 @@ def test_policies_and_tokens_follow_the_declaration(cluster):
     vault, rules = f"{ACCESS_POLICY_PREFIX}vault", 'key_prefix "a\\\\b" { policy = "read" }\n'
     kept, gone, by_hand = token("own"), token(vault), token("by-hand")
     put(cluster, "policy", {"Name": "by-hand"})
-    for other in (by_hand, token("global-management", description=INITIAL_MANAGEMENT)):
+    of_other_states = (INITIAL_MANAGEMENT, f"{DESCRIPTION_PREFIX}management-2")
+    for other in (by_hand, *(token("global-management", description=each) for each in of_other_states)):
         put(cluster, "token", other)
     assert apply(cluster, {vault: ""}, [kept, gone]) == DONE
     assert secrets(cluster) == {TOKEN, *(each["SecretID"] for each in (kept, gone, by_hand))}

@@ -7,6 +7,7 @@ import pulumi
 from pulumi_kubernetes.core.v1 import ConfigMap, Secret, SecretPatch
 
 from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.changes.record import Accessors
 from consul_cluster.consul.acl_tokens import MANAGEMENT, Token, accessor_ids, acl_config
 from consul_cluster.consul.agent_config import CLIENT_ACL, MANAGEMENT_TOKEN, SERVER_ACL, render
 from consul_cluster.contribution import AclStep
@@ -15,9 +16,6 @@ from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.filled_secret import fill_secret
 from consul_cluster.kubernetes.immutable import create_config_map, create_secret
 from consul_cluster.trust.keys import Keys
-
-# Key of the ACL Job's ConfigMap, in addition to one key for each policy.
-REVOKED = "revoked"
 
 
 @dataclass(frozen=True)
@@ -48,23 +46,25 @@ def token_file(name: str) -> str:
     return f"{name}-token"
 
 
-def declared_accessors(tokens: Mapping[str, Token], keys: Keys) -> pulumi.Output[list[str]]:
-    """Return the accessor IDs of the declared tokens, sorted. They are not secret."""
-    return pulumi.Output.unsecret(keys.acl_seeds.apply(lambda seeds: accessor_ids(tokens, seeds)))
+def declared_accessors(tokens: Mapping[str, Token], keys: Keys, before: Accessors) -> pulumi.Output[Accessors]:
+    """Return the accessor IDs of this update. They are not secret."""
+    return pulumi.Output.unsecret(keys.acl_seeds.apply(lambda seeds: accessor_ids(tokens, seeds))).apply(
+        before.following
+    )
 
 
 def create_acl(
     cluster: Cluster,
     tokens: Mapping[str, Token],
     keys: Keys,
-    revoked: pulumi.Output[list[str]],
+    accessors: pulumi.Output[Accessors],
     steps: Sequence[AclStep],
     opts: pulumi.ResourceOptions,
 ) -> Acl | None:
     """Create the Secret for the agents, still empty, and the Secrets and the ConfigMap for the Jobs.
 
-    `revoked` are the accessor IDs of tokens that were declared before. The ConfigMap also has the files of the ACL
-    Job's `steps`. Without tokens, create nothing.
+    The ConfigMap has the policies, the `accessors`, and the files of the ACL Job's `steps`. Without tokens, create
+    nothing.
     """
     if not tokens:
         return None
@@ -77,7 +77,8 @@ def create_acl(
         for token in tokens.values()
         if token.rules
     }
-    policies[REVOKED] = revoked.apply(lambda ids: "".join(f"{accessor}\n" for accessor in ids))
+    lists = accessors.apply(Accessors.files)
+    policies |= {name: lists[name] for name in Accessors().files()}
     policies |= {name: text for step in steps for name, text in step.files.items() if text}
     return Acl(
         tokens,

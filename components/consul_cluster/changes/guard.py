@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any
 import pulumi
 
 from consul_cluster.changes.live_refusals import UNCONFIRMED, misleading_alias
-from consul_cluster.changes.record import ACCESSORS, MARK_SUFFIX, REVOKED_ACCESSORS
+from consul_cluster.changes.record import ACCESSORS, MARK_SUFFIX, REVOKED_ACCESSORS, Accessors
 from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.update import Update
 from consul_cluster.engine.hooks import hooked, resource_hook
@@ -27,12 +27,12 @@ def create_guard(
     update: Update,
     others: Mapping[str, Any],
     fingerprints: Mapping[str, pulumi.Output[str]],
-    accessors: pulumi.Output[list[str]],
+    accessors: pulumi.Output[Accessors],
     opts: pulumi.ResourceOptions,
 ) -> pulumi.Resource:
     """Create the record: the settings that a later change is compared with, and fingerprints of the keys.
 
-    `accessors` are the accessor IDs of the declared ACL tokens. `others` is what add-ons record.
+    `others` is what add-ons record.
 
     All resources except the keys must depend on the record. Its hook refuses what refused_changes cannot know: a key
     with another value, and larger volumes of a StorageClass that does not allow them.
@@ -56,8 +56,8 @@ def create_guard(
             **others,
             **fingerprints,
             # A hook that waited for a failed read would never end.
-            ACCESSORS: known_after(storage_classes, accessors),
-            REVOKED_ACCESSORS: accessors.apply(update.revoked),
+            ACCESSORS: known_after(storage_classes, accessors.apply(lambda ids: sorted(ids.declared))),
+            REVOKED_ACCESSORS: accessors.apply(lambda ids: sorted(ids.revoked)),
         },
         opts=hooked(opts, hooks),
     )

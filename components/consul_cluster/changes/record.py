@@ -6,7 +6,7 @@ Numbers in the state are floats.
 
 import hashlib
 import json
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Self, cast
 
@@ -96,6 +96,26 @@ class Mark:
         }
 
 
+class Accessors(NamedTuple):
+    """The accessor IDs of the ACL tokens that an update has declared, and of those that were declared before it."""
+
+    declared: frozenset[str] = frozenset()
+    revoked: frozenset[str] = frozenset()
+
+    @classmethod
+    def in_files(cls, files: Mapping[str, str]) -> Self:
+        """Return the IDs in the files of the ACL Job's ConfigMap."""
+        return cls(*(frozenset(files.get(key, "").split()) for key in cls._fields))
+
+    def files(self) -> dict[str, str]:
+        """Return the IDs as files of that ConfigMap."""
+        return {key: "".join(f"{id_}\n" for id_ in sorted(ids)) for key, ids in zip(self._fields, self, strict=True)}
+
+    def following(self, declared: Iterable[str]) -> "Accessors":
+        """Return the IDs of the next update, which declares these."""
+        return Accessors(frozenset(declared), (self.declared | self.revoked).difference(declared))
+
+
 class UsedAddOns(NamedTuple):
     """The add-ons that may have left data in Consul: docs/adr/0056-a-plain-cluster-runs-no-add-on.md."""
 
@@ -127,8 +147,7 @@ class Record:
     """The namespaces of all attempts."""
     interruptions: int = 0
     """How many updates had to run the pre-flight check although the settings were the same."""
-    accessors: frozenset[str] = frozenset()
-    """The accessor IDs of all ACL tokens that were ever declared."""
+    accessors: Accessors = field(default=Accessors())
     used_add_ons: UsedAddOns = field(default=UsedAddOns())
 
     @property
@@ -186,7 +205,7 @@ def read_record(naming: Naming, state: State) -> Record:
         servers_so_far=int(values.get("serversSoFar", len(values.get("storageNodes", ())))),
         namespaces=tuple(values.get("namespaces", ())),
         interruptions=int(values.get("interruptions", 0)),
-        accessors=frozenset([*values.get(ACCESSORS, ()), *values.get(REVOKED_ACCESSORS, ())]),
+        accessors=Accessors(frozenset(values.get(ACCESSORS, ())), frozenset(values.get(REVOKED_ACCESSORS, ()))),
         used_add_ons=_used_add_ons(naming, values, state),
     )
 

@@ -1,6 +1,6 @@
 """This update of a cluster: what the stack's state says about it, and which changes it must refuse. Pure."""
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -103,10 +103,6 @@ class Update:
     def environment(self) -> dict[str, str]:
         """Return environment variables with which Jobs run again, and clients restart, when the cluster starts over."""
         return {"ATTEMPT": str(self.attempt)} if self.attempt > 1 else {}
-
-    def revoked(self, accessors: Iterable[str]) -> list[str]:
-        """Return the accessor IDs of the tokens that were declared before, and are not among those declared now."""
-        return sorted(self.last.accessors - {*accessors})
 
 
 def update_of(

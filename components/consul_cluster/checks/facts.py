@@ -51,7 +51,7 @@ class Facts:
     """The provider's version, if it takes over no object that exists."""
     platform: Platform = field(default_factory=Platform)
     objects: Sequence[Object] = ()
-    """The StatefulSets, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
+    """The StatefulSets, Jobs, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
     found: Found | None = None
     """What the provider's Kubernetes has in the place of a cluster that has given it its keys, if this is known."""
     lock_obstacle: str | KubectlError = ""
@@ -119,7 +119,7 @@ def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[
 
 
 def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:
-    kinds = "statefulsets,services,configmaps,persistentvolumeclaims"
+    kinds = "statefulsets,jobs,services,configmaps,persistentvolumeclaims"
     objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}))
     if servers := by_name(objects, "StatefulSet").get(naming.name):
         objects += read_members(kubectl, servers)

@@ -12,7 +12,7 @@ from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
 from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked
-from consul_cluster.changes.record import CA_KEY
+from consul_cluster.changes.record import CA_KEY, Accessors
 from consul_cluster.changes.stack_state import last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
@@ -24,6 +24,7 @@ from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.lock import unlocked
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
+from consul_cluster.live.accessors import known_accessors
 from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, detached_pods, moved_agents
 from consul_cluster.live.retention import deletable_volumes, described_retention
 from consul_cluster.network.services import unknown_services
@@ -43,6 +44,8 @@ class Plan:
     added: Contribution
     given_cas: Mapping[int, GivenCa]
     last_outputs: Mapping[str, Any]
+    accessors: Accessors
+    """What the state and Kubernetes know of the tokens of earlier updates."""
     moves: Sequence[Move]
     depends: bool
     """Whether the component depends on other resources, which may change Kubernetes before it."""
@@ -95,7 +98,8 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     said = [*filter(None, notes), *(() if settings.production else unprotected)]
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
-    return Plan(naming, settings, update, facts.added, given, outputs, moves, depends, locks, warnings, said)
+    accessors = known_accessors(naming, update.last.accessors, facts.objects)
+    return Plan(naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, said)
 
 
 def _lock(settings: CoreSettings, facts: Facts) -> tuple[bool, list[str]]:

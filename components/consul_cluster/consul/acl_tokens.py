@@ -8,7 +8,8 @@ import hashlib
 import json
 import uuid
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
+from itertools import count
 from typing import Any
 
 from consul_cluster.basics.identity import AGENT, CLIENT, HEALTH, LOGOUT, SERVER
@@ -17,7 +18,7 @@ from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
 
 DESCRIPTION_PREFIX = "consul-cluster "
-"""The beginning of the description of each token that the ACL Job creates."""
+"""The beginning of the description of each token that the ACL Job creates. It deletes all others that have it."""
 
 LOGIN_DESCRIPTION = f"{DESCRIPTION_PREFIX}login"
 """The description of each auth method that the ACL Job creates."""
@@ -49,7 +50,8 @@ class Token:
 
     They have a policy of their own with `rules`, the service identity of `service`, or Consul's built-in `policy`. Each
     is derived from the random seed of its generation, which is in the Pulumi state. A `mounted` token is a key of the
-    agents' Secret, so that a pod in the cluster's namespace can mount it.
+    agents' Secret, so that a pod in the cluster's namespace can mount it. A token gets other IDs while its accessor ID
+    is among the `revoked` ones, so a revoked token never returns.
     """
 
     name: str
@@ -58,6 +60,7 @@ class Token:
     service: str = ""
     policy: str = ""
     mounted: bool = False
+    revoked: frozenset[str] = field(default=frozenset(), repr=False)
 
     def current_secret_id(self, seeds: Mapping[int, str]) -> str:
         """Return the token of the generation in use, a secret."""
@@ -65,11 +68,16 @@ class Token:
 
     def secret_id(self, seed: str) -> str:
         """Return the token itself, a secret."""
-        return _uuid(seed, self.name)
+        return _uuid(seed, f"{self.name}{self.edition(seed)}")
 
     def accessor_id(self, seed: str) -> str:
         """Return the token's public ID."""
-        return _uuid(seed, f"{self.name}/accessor")
+        return _uuid(seed, f"{self.name}{self.edition(seed)}/accessor")
+
+    def edition(self, seed: str) -> str:
+        """Return the first suffix of the name that gives a token which was never revoked: none, #1, #2, …"""
+        editions = (f"#{number}" if number else "" for number in count())
+        return next(each for each in editions if _uuid(seed, f"{self.name}{each}/accessor") not in self.revoked)
 
     def request(self, seed: str, generation: int) -> dict[str, Any]:
         """Return the body of https://developer.hashicorp.com/consul/api-docs/acl/tokens#create-a-token."""
@@ -100,12 +108,14 @@ DNS = "dns"
 METRICS = "metrics"
 
 
-def all_tokens(naming: Naming, settings: CoreSettings, others: Iterable[Token] = ()) -> dict[str, Token]:
-    """Return the tokens of a cluster, and `others`, by name; none without ACLs."""
+def all_tokens(
+    naming: Naming, settings: CoreSettings, others: Iterable[Token] = (), revoked: frozenset[str] = frozenset()
+) -> dict[str, Token]:
+    """Return the tokens of a cluster, and `others`, by name; none without ACLs. None has a `revoked` accessor ID."""
     if not settings.acl_enabled:
         return {}
     tokens = (*_own_tokens(naming, settings), *others, *service_tokens(settings), *_access_tokens(settings))
-    return {token.name: token for token in tokens}
+    return {token.name: replace(token, revoked=revoked) for token in tokens}
 
 
 def _own_tokens(naming: Naming, settings: CoreSettings) -> Iterator[Token]:
@@ -189,7 +199,8 @@ def acl_config(seeds: Mapping[int, str], tokens: Mapping[str, Token], role: str)
     if role == SERVER:
         used["initial_management"] = tokens[MANAGEMENT].current_secret_id(seeds)
         # A server that has restarted without a leader knows no other token: it applies the Raft log only with a leader.
-        used["agent_recovery"] = _uuid(seeds[tokens[role].generations[0]], RECOVERY)
+        seed = seeds[tokens[role].generations[0]]
+        used["agent_recovery"] = _uuid(seed, f"{RECOVERY}{tokens[role].edition(seed)}")
     return {
         "acl": acl_stanza(used),
         "node_meta": {GENERATION_META: str(tokens[role].generations[0])},

@@ -15,6 +15,7 @@ from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.changes.record import USED_VARIABLE
 from consul_cluster.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
+    DESCRIPTION_PREFIX,
     INITIAL_MANAGEMENT,
     LOGIN_DESCRIPTION,
     STEP_REFUSED,
@@ -58,6 +59,7 @@ def create_acl_job(
         "ACL_DIR": ACL_DIR,
         "MANAGEMENT_DIR": MANAGEMENT_DIR,
         "CONSUL_HTTP_ADDR": servers_url(cluster.naming),
+        "DESCRIPTION_PREFIX": DESCRIPTION_PREFIX,
         "INITIAL_MANAGEMENT": INITIAL_MANAGEMENT,
         "PREFLIGHT": known_after(after, run_of(preflight)),
         "LOGINS": " ".join(login_methods(settings.service_logins)),

@@ -3,7 +3,13 @@
 from collections.abc import Iterator
 
 from consul_cluster.changes.record import ACCESSORS, REVOKED_ACCESSORS
-from consul_cluster.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION, login_methods, namespace_methods
+from consul_cluster.consul.acl_tokens import (
+    DESCRIPTION_PREFIX,
+    INITIAL_MANAGEMENT,
+    LOGIN_DESCRIPTION,
+    login_methods,
+    namespace_methods,
+)
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
 from consul_cluster.settings.generations import MANAGEMENT_KEYS
@@ -21,7 +27,8 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
     # A leader creates a management token with a random accessor ID. It replaces one of the declared tokens.
     initial = {accessor for accessor, text in tokens.items() if text == INITIAL_MANAGEMENT}
     missing = len(declared - set(tokens)) - len((initial | {own}) - declared)
-    old = revoked & set(tokens)
+    marked = {accessor for accessor, text in tokens.items() if text.startswith(DESCRIPTION_PREFIX)}
+    old = (revoked & set(tokens)) | (marked - declared - {own})
     if len(cluster.declared_generations[MANAGEMENT_KEYS]) == 1:
         old |= initial - {own}
     # Consul lists a token without the policies that were deleted.

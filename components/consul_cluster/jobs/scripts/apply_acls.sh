@@ -1,6 +1,7 @@
 # Create or update the declared ACL policies, tokens and auth methods, and delete those that the stack no longer declares. Idempotent.
 #   ACL_DIR  has policies/*.json, tokens/*.json, policies/revoked with accessor IDs, and in reviewer/ the leader's access to Kubernetes
 #   MANAGEMENT_DIR  the management tokens
+#   DESCRIPTION_PREFIX  marks the tokens of any stack
 #   INITIAL_MANAGEMENT  the description of a management token that a leader has created from its configuration
 #   ACCESS_POLICY_PREFIX  the beginning of the policies' names for the setting accessTokens
 #   LOGINS  auth methods NAMESPACE_ACCOUNT, which give that ServiceAccount the service identity of its name
@@ -43,7 +44,8 @@ write_tokens() {
         | (.[] | select(any($secrets[.SecretID].Policies[]?; .Name == "global-management") and ($known[.AccessorID] | not) | not)
             | select(content != ($known[.AccessorID] | content))
             | "PUT acl/token\("/" + ($known[.AccessorID].AccessorID | values) // "") \(.)"),
-          ($live[] | select($revoked[.AccessorID] or .Description == env.INITIAL_MANAGEMENT and ($declared[.SecretID] | not))
+          ($live[] | select($declared[.SecretID] | not)
+            | select($revoked[.AccessorID] or (.Description // "" | . == env.INITIAL_MANAGEMENT or startswith(env.DESCRIPTION_PREFIX)))
             | "DELETE acl/token/\(.AccessorID)")'
 }
 

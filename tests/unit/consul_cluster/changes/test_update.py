@@ -189,12 +189,12 @@ def test_an_update_after_an_interrupted_one_is_counted() -> None:
 
 
 def test_tokens_of_an_update_that_was_never_healthy_are_revoked_too() -> None:
-    assert after(production(), recorded(production(), accessors=["a"])).revoked([]) == ["a"]
+    assert after(production(), recorded(production(), accessors=["a"])).last.accessors.following([]).revoked == {"a"}
 
 
 def test_tokens_that_were_ever_declared_are_revoked_unless_they_are_declared() -> None:
     state = recorded(production(), accessors=["a", "b"], revokedAccessors=["c"]) | HEALTHY
-    assert after(production(), state).revoked(["b", "d"]) == ["a", "c"]
+    assert after(production(), state).last.accessors.following(["b", "d"]) == ({"b", "d"}, {"a", "c"})
 
 
 def test_other_changes_belong_to_the_same_attempt() -> None:

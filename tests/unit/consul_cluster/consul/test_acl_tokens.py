@@ -10,7 +10,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import accessor_ids, acl_config
+from consul_cluster.consul.acl_tokens import accessor_ids, acl_config, all_tokens
 from tests.support.add_ons import tokens_of
 from tests.support.graph import SNAPSHOTS, production
 
@@ -99,3 +99,18 @@ def test_the_tokens_of_all_generations_have_accessors_and_descriptions() -> None
     descriptions = [metrics.request(SEEDS[generation], generation)["Description"] for generation in (1, 2)]
     assert descriptions == ["consul-cluster metrics", "consul-cluster metrics-2"]
     assert tokens["management"].request("seed", 1)["Policies"] == [{"Name": "global-management"}]
+
+
+@pytest.mark.parametrize("seed", ["seed", json.dumps({"service-web": "S", "service-web/accessor": "A"})])
+def test_a_revoked_token_never_returns_and_the_others_keep_their_values(seed: str) -> None:
+    revoked, values = frozenset[str](), set[str]()
+    for _ in range(3):
+        tokens = all_tokens(NAMING, SETTINGS, revoked=revoked)
+        revoked |= {tokens["service-web"].accessor_id(seed)}
+        values.add(tokens["service-web"].secret_id(seed))
+        assert tokens["service-api"].secret_id(seed) == TOKENS["service-api"].secret_id(seed)
+    assert len(values) == len(revoked) == 3
+
+
+def test_tokens_have_the_values_of_format_7() -> None:
+    assert TOKENS["service-web"].secret_id("seed") == "063a4e12-1466-42a4-8d84-6238c7e7619c"
