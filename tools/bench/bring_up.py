@@ -122,7 +122,9 @@ def until_alive(consul: Consul) -> Generator[list[float]]:
 
 def manifests(stack: Stack) -> dict[str, Any]:
     """Return the stack's objects as a List for kubectl, for a new cluster: with new folders for the data."""
-    items = {(item["kind"], item["metadata"]["name"]): item for item in deployed(stack)}
+    # Without the patch that closes the lock, which would keep kubectl from deleting them.
+    declared = (item for item in deployed(stack) if item["kind"] != "Namespace" or "labels" in item["metadata"])
+    items = {(item["kind"], item["metadata"]["name"]): item for item in declared}
     # With it, servers without data would wait for a leader.
     del items["ConfigMap", "consul-formed"]
     # The agents advertise the addresses that their Services had.
