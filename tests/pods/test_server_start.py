@@ -8,12 +8,13 @@ from contextlib import suppress
 from pathlib import Path
 
 import httpx
+import pytest
 
 from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent, in_background
-from tests.support.scripts import keyring_environment
+from tests.support.scripts import DECLARED, keyring_environment
 
 STAND_IN = "127.0.0.2"
 DENIAL = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "deny"}]}
@@ -51,3 +52,26 @@ def test_a_server_that_applies_its_log_early_keeps_the_intentions(tmp_path: Path
             wait_for("leader", lambda: (found := answer("catalog/nodes")) and found.is_success)
             assert agent.api.get("connect/intentions/exact?source=web&destination=db").json()["Action"] == "deny"
             wait_for("end of the stand-in", lambda: refuses(STAND_IN, port))
+
+
+@pytest.mark.parametrize(
+    ("keys", "formed", "waits"),
+    [(["of another cluster"], False, True), (["old", *json.loads(DECLARED)], False, False), (["old"], True, False)],
+    ids=["another cluster's data", "own data", "down during a rotation"],
+)
+def test_a_new_cluster_starts_on_old_data_only_when_its_keys_are_removed(tmp_path, keys, formed, waits):
+    environment = keyring_environment(tmp_path) | {"VOTER_FILE": "/", "FORMED_FILE": "/" * formed}
+    keyring = Path(environment["AGENT_KEYRING"])
+    keyring.parent.mkdir(parents=True)
+    keyring.write_text(json.dumps(keys))
+    with (
+        dev_agent(tmp_path) as agent,
+        (tmp_path / "log").open("w") as log,
+        # Without further variables, the program ends after it has copied the declared keys.
+        in_background(shell(SCRIPTS / "start_server.sh"), env=agent.environment | environment, stdout=log),
+    ):
+        if waits:
+            wait_for("the reason", lambda: "old data of another cluster" in (tmp_path / "log").read_text())
+            assert json.loads(keyring.read_text()) == keys
+            keyring.unlink()
+        wait_for("the start", lambda: keyring.exists() and keyring.read_text() == DECLARED)

@@ -24,6 +24,12 @@ name_is_taken() {
 # acknowledged writes.
 may_start() { [ ! -e "$FORMED_FILE" ] || [ -e "$VOTER_FILE" ] || { has_leader 3 && ! name_is_taken; }; }
 
+# A new cluster must not start on another one's data unnoticed: the tokens that its users have created would be valid.
+has_own_data() {
+    [ -e "$FORMED_FILE" ] || [ ! -e "$VOTER_FILE" ] ||
+        [ "$(jq --slurp '.[0] - .[1] == .[0]' "$AGENT_KEYRING" "$KEYRING" 2>/dev/null)" != true ]
+}
+
 # Run an empty agent until the server's own API answers: agents/README.md, The stand-in.
 start_stand_in() {
     local ip="$CONSUL_STAND_IN_IP" port="${CONSUL_HTTP_ADDR##*:}" bind process
@@ -55,6 +61,8 @@ stop_agent() {
 
 main() {
     local agent code stopping=''
+    wait_to_start "This server's volume has the old data of another cluster. To delete or to keep it, see \
+docs/how-to/operations/teardown.md, Create a new cluster on old volumes." has_own_data
     wait_to_start "This server has no data. It starts when the others have a leader and have marked its old pod as failed. See \
 docs/how-to/operations/recover.md, Replace a lost node." may_start
     copy_keyring || return
