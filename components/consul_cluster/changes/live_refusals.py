@@ -153,6 +153,15 @@ def another_cluster(naming: Naming) -> str:
     )
 
 
+def scaled_by_hand(naming: Naming, replicas: int, declared: int) -> str:
+    """Return the message for a StatefulSet of servers that has other `replicas` than the last update `declared`."""
+    return (
+        f"Somebody has scaled the StatefulSet {naming.name} from {declared} to {replicas} replicas, but only "
+        "serverReplicas changes the number of servers. An update without other changes scales it back, and so does "
+        f"kubectl -n {naming.namespace} scale statefulset {naming.name} --replicas={declared}"
+    )
+
+
 def deleted(kind: str, namespace: str, name: str) -> str:
     """Return the message for an update of a StatefulSet or DaemonSet that Kubernetes is deleting."""
     return (

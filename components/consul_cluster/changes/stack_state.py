@@ -59,3 +59,10 @@ def children(state: State, kind: str) -> list[dict[str, Any]]:
     """Return the outputs of all resources of a type whose objects have been created."""
     found = (outputs for urn, outputs in state.items() if qualified_type(urn).endswith(f"${kind}"))
     return [outputs for outputs in found if "uid" in outputs.get("metadata", ())]
+
+
+def is_scaled_by_hand(stateful_set: Mapping[str, Any]) -> bool:
+    """Return whether somebody has taken the field `replicas` from Pulumi, as `kubectl scale` does."""
+    entries = stateful_set.get("metadata", {}).get("managedFields", ())
+    own = (each.get("fieldsV1", {}) for each in entries if each["manager"].startswith("pulumi"))
+    return bool(entries) and not any("f:replicas" in fields.get("f:spec", {}) for fields in own)

@@ -57,7 +57,7 @@ class Update:
     servers_uid: str = ""
     """The UID of the servers' StatefulSet, by which a call of kubectl recognizes the stack's Kubernetes cluster."""
     running_servers: int = 0
-    """The number of replicas of that StatefulSet."""
+    """The number of servers in that StatefulSet."""
     outdated_servers: bool = field(default=False, compare=False)
     """Whether that StatefulSet is of a version of this program without REVISION_ANNOTATION: its servers restart."""
     has_namespace: bool = False
@@ -163,7 +163,7 @@ def update_of(
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
-        running_servers=int(stateful_set.get("spec", {}).get("replicas", 0)),
+        running_servers=last.servers_in(stateful_set),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
         has_namespace=has_namespace,
         filled_secrets=any(any(objects_in(state, f"{SECRET_TYPE}Patch", each, namespace)) for each in secrets),

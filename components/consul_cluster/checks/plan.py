@@ -11,9 +11,9 @@ from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
-from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked
+from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked, scaled_by_hand
 from consul_cluster.changes.record import CA_KEY, Accessors
-from consul_cluster.changes.stack_state import last_outputs
+from consul_cluster.changes.stack_state import is_scaled_by_hand, last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
 from consul_cluster.checks.location import Found
@@ -154,9 +154,15 @@ def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[
     servers = by_name(facts.objects, "StatefulSet").get(naming.name)
     found = [each.text for find in (deleted_storage, detached_pods) if servers for each in find(servers, facts.objects)]
     restarts = update.last.restarts_servers(settings) or any(move.config_map == naming.addresses for move in moves)
+    scaled: list[str] = []
+    if servers and is_scaled_by_hand(servers):
+        replicas, declared = servers["spec"]["replicas"], int(update.last.values["serverReplicas"])
+        if replicas != declared:
+            # The pre-flight check would wait for the missing servers.
+            (found if replicas < declared else scaled).append(scaled_by_hand(naming, replicas, declared))
     if found and restarts and not settings.allow_degraded:
         raise pulumi.RunError("\n".join(blocked(found)))
-    return [*found, *described_moves(moves)]
+    return [*found, *scaled, *described_moves(moves)]
 
 
 def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], facts: Facts) -> Iterator[str]:

@@ -113,7 +113,8 @@ class ServersGuard:
         """Compare the old servers with the new ones. Only the engine has both after the refresh and the transforms."""
         old, new, live = [await _object(each) for each in (args.old_inputs, args.new_inputs, args.old_outputs)]
         fields = [*changed_fields(old["spec"]["template"], new["spec"]["template"], "spec.template")]
-        running, wanted = ({"serverReplicas": each["spec"]["replicas"]} for each in (old, new))
+        running = {"serverReplicas": self._plan.update.last.servers_in({**old, "metadata": live["metadata"]})}
+        wanted = {"serverReplicas": new["spec"]["replicas"]}
         raise_all(refusals(running, wanted, Running(restarts=bool(fields))))
         if fields and _revision(old) == _revision(new):
             pulumi.warn(

@@ -11,7 +11,7 @@ from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.checks.location import Found
 from consul_cluster.checks.plan import decide
 from consul_cluster.contribution import Question
-from tests.support.graph import development, production
+from tests.support.graph import development, in_state, production
 from tests.support.live_objects import addresses, claim, servers, service, volume
 from tests.support.plans import facts_of, healthy_state
 
@@ -32,10 +32,10 @@ def live(claims=(), volumes=(), moved=()):
     return objects
 
 
-def outcome(declared, **facts):
+def outcome(declared, state=STATE, **facts):
     """Return the plan, or the refusal."""
     try:
-        return decide(declared, facts_of(declared, STATE, **facts))
+        return decide(declared, facts_of(declared, state, **facts))
     except pulumi.RunError as error:
         return str(error)
 
@@ -99,6 +99,22 @@ def test_production_announces_which_volumes_it_keeps_from_being_deleted_with_the
     assert plan.notes == [
         "The volumes pv-1, pv-2, pv-3, pv-4 get the reclaim policy Retain, so that they outlive their claims"
     ]
+
+
+@pytest.mark.parametrize(("replicas", "change"), [(7, {}), (7, RESTARTING[0]), (0, {}), (0, RESTARTING[0])])
+def test_servers_that_somebody_has_scaled_are_named_and_scaled_back(replicas, change):
+    scaled = servers()
+    scaled["spec"]["replicas"] = replicas
+    scaled["metadata"]["managedFields"] = [{"manager": "pulumi-kubernetes-1", "fieldsV1": {"f:spec": {}}}]
+    state = healthy_state(development(), **in_state("kubernetes:apps/v1:StatefulSet", "consul", scaled))
+    declared = development(**change)
+    decided = outcome(declared, state, objects=[scaled])
+    assert isinstance(decided, str) is (replicas == 0 and bool(change))
+    assert (
+        f"Somebody has scaled the StatefulSet consul from 3 to {replicas} replicas, but only serverReplicas changes the "
+        "number of servers. An update without other changes scales it back, and so does kubectl -n consul scale "
+        "statefulset consul --replicas=3"
+    ) in (decided if isinstance(decided, str) else decided.warnings)
 
 
 def test_a_service_without_an_address_moves_no_agent():
