@@ -154,15 +154,15 @@ def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[
     servers = by_name(facts.objects, "StatefulSet").get(naming.name)
     found = [each.text for find in (deleted_storage, detached_pods) if servers for each in find(servers, facts.objects)]
     restarts = update.last.restarts_servers(settings) or any(move.config_map == naming.addresses for move in moves)
-    scaled: list[str] = []
+    must_be_complete = restarts and not settings.allow_degraded
+    if found and must_be_complete:
+        raise pulumi.RunError("\n".join(blocked(found)))
     if servers and is_scaled_by_hand(servers):
         replicas, declared = servers["spec"]["replicas"], int(update.last.values["serverReplicas"])
-        if replicas != declared:
-            # The pre-flight check would wait for the missing servers.
-            (found if replicas < declared else scaled).append(scaled_by_hand(naming, replicas, declared))
-    if found and restarts and not settings.allow_degraded:
-        raise pulumi.RunError("\n".join(blocked(found)))
-    return [*found, *scaled, *described_moves(moves)]
+        if replicas < declared and must_be_complete:
+            raise pulumi.RunError(scaled_by_hand(naming, replicas, declared))
+        found += [scaled_by_hand(naming, replicas, declared)] if replicas != declared else []
+    return [*found, *described_moves(moves)]
 
 
 def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], facts: Facts) -> Iterator[str]:

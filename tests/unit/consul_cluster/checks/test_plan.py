@@ -111,8 +111,8 @@ def test_servers_that_somebody_has_scaled_are_named_and_scaled_back(replicas, ch
     decided = outcome(declared, state, objects=[scaled])
     assert isinstance(decided, str) is (replicas == 0 and bool(change))
     assert (
-        f"Somebody has scaled the StatefulSet consul from 3 to {replicas} replicas, but only serverReplicas changes the "
-        "number of servers. An update without other changes scales it back, and so does kubectl -n consul scale "
+        f"Somebody has scaled the StatefulSet consul from 3 to {replicas} replicas, but only serverReplicas changes "
+        "the number of servers. An update without other changes scales it back, and so does kubectl -n consul scale "
         "statefulset consul --replicas=3"
     ) in (decided if isinstance(decided, str) else decided.warnings)
 
