@@ -44,11 +44,11 @@ help: ## List these targets
 
 .PHONY: up
 up: QUIET := --quiet
-up: own same doctor $(CLUSTER) unlocked ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
+up: own development same doctor $(CLUSTER) unlocked ## Bring up the stack dev on a local Kubernetes; CLUSTER=kind uses Docker, CLUSTER=current your own
 	@$(RECIPE) up
 
 .PHONY: down
-down: own same unlocked $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CLUSTER as make up does
+down: own development same unlocked $(INSTALLED) ## Destroy the stack and the local Kubernetes; takes CLUSTER as make up does
 	@$(RECIPE) down
 
 .PHONY: env
@@ -117,6 +117,11 @@ known: python
 .PHONY: own
 own: known
 	@$(CHECK) own
+
+# Refuse a stack whose settings file says production.
+.PHONY: development
+development: known
+	@$(CHECK) development
 
 # Refuse another Kubernetes than the one that the stack dev runs on.
 .PHONY: same

@@ -14,6 +14,7 @@ from tools.make.variables import Variables, check_names, check_own_backend
 RECIPES: dict[str, Callable[[Variables], None]] = {
     "known": check_names,
     "own": check_own_backend,
+    "development": recipes.check_settings_file,
     "same": recipes.check_recorded_location,
     "unlocked": recipes.remove_stale_locks,
     "commands": recipes.write_commands,

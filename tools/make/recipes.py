@@ -1,5 +1,6 @@
 """What the Makefile's targets do. The Makefile has their prerequisites."""
 
+import base64
 import json
 import os
 import shutil
@@ -10,12 +11,21 @@ from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import NoReturn
+from typing import Any, NoReturn
 
 from tools.commands import run, run_in_foreground
 from tools.errors import ToolError
 from tools.make.passphrase import check_passphrase, passphrase_exports
-from tools.make.variables import Variables, check_location, exports, has_ingress_port, kind_commands, next_steps
+from tools.make.variables import (
+    Variables,
+    check_location,
+    exports,
+    has_ingress_port,
+    kind_commands,
+    next_steps,
+    production_refusal,
+    says_production,
+)
 
 _KIND_READY_SECONDS = 300
 
@@ -28,6 +38,7 @@ def up(given: Variables) -> None:
     with _project_folder(given) as folder:
         run_in_foreground(["pulumi", "stack", "select", "--create", given.stack, f"--cwd={folder}"], env=shell)
     run_in_foreground(["pulumi", "stack", "select", given.stack], env=shell)
+    _check_state(given, shell)
     if given.disposable and given.cluster == "devcluster":
         _set_ingress_port(shell)
     with _settings_options(given) as settings:
@@ -94,11 +105,43 @@ def _destroy(given: Variables) -> None:
     stack = ["--stack", given.stack]
     found = run(["pulumi", "stack", *stack], env=shell, check=False)
     if found.returncode == 0:
+        _check_state(given, shell)
+        if not given.disposable:
+            _check_context(given, shell)
         with _settings_options(given) as settings:
             options = ["--yes", "--skip-preview", "--refresh=false", *settings]
             run_in_foreground(["pulumi", "destroy", *stack, *options], env=shell)
     elif given.stack != given.dev_stack or "no stack named" not in found.stderr:
         raise ToolError(found.stderr.strip())
+
+
+def check_settings_file(given: Variables) -> None:
+    """Refuse a production stack before anything is built."""
+    if given.settings_file.exists() and says_production(given.settings_file.read_text(errors="replace")):
+        raise production_refusal(given)
+
+
+def _check_state(given: Variables, shell: dict[str, str]) -> None:
+    """Refuse a stack whose last update was one of production, whatever its settings file says now."""
+    exported = json.loads(run(["pulumi", "stack", "export", "--stack", given.stack], env=shell).stdout)
+    resources: list[dict[str, Any]] = exported["deployment"].get("resources") or []
+    if any(each.get("inputs", {}).get("environment") == "production" for each in resources):
+        raise production_refusal(given)
+
+
+def _check_context(given: Variables, shell: dict[str, str]) -> None:
+    """Refuse a context whose Consul cluster has another CA. That cluster may have no lock."""
+    outputs = json.loads(run(["pulumi", "stack", "output", "--stack", given.stack, "--json"], env=shell).stdout)
+    if not outputs.get("caCertificate"):
+        return
+    secret = ["--namespace", outputs["namespace"], "get", "secret", outputs["secretName"], "--request-timeout=10s"]
+    read = run(["kubectl", *secret, r"--output=jsonpath={.data.ca\.pem}"], env=shell, check=False)
+    trusted = base64.b64decode(read.stdout).decode()
+    if trusted and outputs["caCertificate"].partition("-----END")[0] not in trusted:
+        raise ToolError(
+            f"The Consul cluster in kubectl's current context has another CA than the stack {given.stack}, so it "
+            "belongs to another stack. Choose the right context with kubectl config use-context."
+        )
 
 
 def preview(given: Variables, *options: str) -> None:

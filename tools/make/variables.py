@@ -108,6 +108,20 @@ def check_own_backend(given: Variables) -> None:
         )
 
 
+def says_production(settings: str) -> bool:
+    """Return whether the text of a stack's settings file sets the environment to production."""
+    return bool(re.search(r"""^[^#\n]*\benvironment["']?:\s*["']?production""", settings, re.I | re.M))
+
+
+def production_refusal(given: Variables) -> ToolError:
+    """Return the error for `make up` or `make down` of a production stack."""
+    return ToolError(
+        f"The stack {given.stack} has the environment production, and make up and make down neither preview nor ask. "
+        f"Run pulumi up --stack {given.stack} as in docs/how-to/production.md, or follow "
+        "docs/how-to/operations/teardown.md."
+    )
+
+
 def check_location(given: Variables, recorded: str) -> None:
     """Refuse another Kubernetes than the recorded one: `make down` would empty the state and leave the pods."""
     if recorded != given.location:

@@ -28,7 +28,9 @@ case $call in
 "kind get clusters") echo consul-cluster-other; [ ! -e created ] || echo consul-cluster ;;
 "kind create"*) touch created ;;
 "pulumi stack select"*) mkdir -p .state/.pulumi ;;
-"pulumi stack output"*) echo '{"namespace": "consul"}' ;;
+"pulumi stack output"*) echo '{"namespace": "consul", "secretName": "consul", "caCertificate": "own"}' ;;
+"pulumi stack export"*) echo '{"deployment": {"resources": [{"inputs": {"environment": "'"$RECORDED"'"}}]}}' ;;
+"kubectl --namespace consul get secret"*) printf %s "$TRUSTED" | base64 ;;
 esac
 """
 
@@ -96,6 +98,24 @@ def test_a_failure_stops_up_and_down_still_deletes_the_cluster(checkout: Path, f
 @pytest.mark.parametrize("cluster", ["minikube", "lint", ""])
 def test_an_unknown_cluster_is_refused_before_anything_runs(checkout: Path, target: str, cluster: str) -> None:
     assert make(checkout, target, cluster).startswith(f'CLUSTER = "{cluster}" cannot be used; allowed: devcluster')
+
+
+@pytest.mark.parametrize(("target", "command"), [("up", "pulumi up --stack"), ("down", "pulumi destroy")])
+def test_production_is_refused_by_its_settings_or_by_its_state(checkout: Path, target: str, command: str) -> None:
+    refusal, settings = "The stack live has the environment production", checkout / "Pulumi.live.yaml"
+    settings.write_text((PROJECT / "Pulumi.prod.yaml").read_text())
+    assert make(checkout, target, "current", STACK="live").startswith(refusal)
+    settings.write_text("config:\n  # environment: production\n  environment: development\n")
+    calls, _, error = make(checkout, target, "current", STACK="live", RECORDED="production").partition(refusal)
+    assert error
+    assert command not in calls
+    assert command in make(checkout, target, "current", STACK="live", RECORDED="development")
+
+
+def test_down_refuses_a_context_whose_cluster_has_another_ca(checkout: Path) -> None:
+    said = make(checkout, "down", "current", TRUSTED="other")
+    assert ("has another CA than the stack dev" in said, "pulumi destroy" in said) == (True, False)
+    assert "pulumi destroy" in make(checkout, "down", "current", TRUSTED="own")
 
 
 def test_the_stack_dev_stays_on_its_kubernetes(checkout: Path) -> None:
