@@ -34,6 +34,25 @@ def test_protected_resources_cannot_be_replaced(production: Stack) -> None:
     assert "marked for protection" in printed
 
 
+def test_another_stack_in_the_wrong_context_harms_nothing(production: Stack, tmp_path: Path) -> None:
+    """One Kubernetes plays both: the other stack's state comes from a cluster whose namespace has been renamed."""
+    other = Stack(tmp_path, "other", production.kubeconfig)
+    small = {"environment": "development", "storageNodes": ["node-1"], "serverReplicas": 1, "clientReplicas": 0}
+    other.configure(small | {"namespace": "elsewhere"})
+    other.up()
+    exported = other.pulumi("stack", "export").stdout
+    other.pulumi("destroy", "--yes", "--skip-preview")
+    (tmp_path / "state.json").write_text(exported.replace("elsewhere", "production"))
+    other.pulumi("stack", "import", "--file", str(tmp_path / "state.json"))
+    other.configure(small | {"namespace": "production"})
+
+    for _ in range(2):
+        assert "does not belong to this stack" in other.refused()
+    destroyed = other.pulumi("destroy", "--yes", "--continue-on-error", check=False)
+    assert "The production cluster consul is locked" in " ".join(destroyed.stdout.split())
+    production.preview("--expect-no-changes")
+
+
 def test_destroying_production_keeps_the_data_and_a_new_cluster_starts_empty(production: Stack) -> None:
     before = Consul(production.kubeconfig, "production", production.outputs()["managementToken"])
     before.consul("kv", "put", "kept", "x")

@@ -8,7 +8,7 @@ import pytest
 from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
-from tests.support.releases import FORMAT_1, FORMAT_2, FORMAT_6, extracted
+from tests.support.releases import FORMAT_1, FORMAT_2, FORMAT_6, FORMAT_7, extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
 from tests.support.stack import PROJECT_DIR, Stack
 from tests.support.writes import writes
@@ -84,16 +84,22 @@ def test_one_update_replaces_nothing_and_loses_nothing(
             assert "domain cannot change" in stack.preview(check=False)
 
 
-def test_the_update_from_format_6_restarts_no_agent(cluster: LocalKubernetes, tmp_path: Path) -> None:
-    before = extracted(FORMAT_6, tmp_path / "before")
+@pytest.mark.parametrize("commit", [FORMAT_6, FORMAT_7], ids=["format 6", "format 7"])
+def test_the_update_keeps_keys_tokens_and_volumes(cluster: LocalKubernetes, tmp_path: Path, commit: str) -> None:
+    before = extracted(commit, tmp_path / "before")
     stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
     stack.configure(DEVELOPMENT)
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
-        kept, objects = stack.urns(), (consul.uids(), consul.lasting_objects())
+        consul.consul("kv", "put", "before", "upgrade")
+        kept, outputs, objects = stack.urns(), stack.outputs(), consul.lasting_objects()
         stack.project = PROJECT_DIR
-        stack.pulumi("up", "--yes")
-        assert (consul.uids(), consul.lasting_objects()) == objects
+        with consul.watched("server", 3) as missing:
+            stack.pulumi("up", "--yes")
+        assert max(missing) == 1
+        assert consul.consul("kv", "get", "before") == "upgrade\n"
+        assert [name for name, value in outputs.items() if stack.outputs()[name] != value] == []
+        assert objects <= consul.lasting_objects()
         assert kept <= stack.urns()
         stack.preview("--expect-no-changes")
 

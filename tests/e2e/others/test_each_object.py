@@ -79,6 +79,8 @@ def contents(consul, subject):
 @pytest.mark.timeout(2700)
 def test_each_deleted_object_is_named_and_restored(stack, consul, subtests):
     names = sorted(name for name, subject in objects(stack).items() if subject["kind"] not in WITH_DATA)
+    assert "is locked" in consul.kubectl("delete", "configmap/consul-lock", check=False)
+    names.remove("ConfigMap consul-lock")
     assert len(names) > 30
     for name in names:
         with subtests.test(name):
