@@ -88,18 +88,11 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
         *platform_warnings(settings, update, platform),
         *(each for each in judged if isinstance(each, str)),
     ]
-    unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
-    deletable = deletable_volumes(facts.objects) if settings.production and settings.storage_class else []
-    notes = (
-        facts.connected and not_checked(unanswered),
-        not declared.names_storage and described_storage(settings),
-        described_retention(deletable) if deletable else "",
-    )
-    said = [*filter(None, notes), *(() if settings.production else unprotected)]
+    notes = [*_notes(declared, settings, facts), *(() if settings.production else unprotected)]
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
     accessors = known_accessors(naming, update.last.accessors, facts.objects)
-    return Plan(naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, said)
+    return Plan(naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, notes)
 
 
 def _lock(settings: CoreSettings, facts: Facts) -> tuple[bool, list[str]]:
@@ -163,6 +156,17 @@ def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[
             raise pulumi.RunError(scaled_by_hand(naming, replicas, declared))
         found += [scaled_by_hand(naming, replicas, declared)] if replicas != declared else []
     return [*found, *described_moves(moves)]
+
+
+def _notes(declared: CoreSettings, settings: CoreSettings, facts: Facts) -> Iterator[str]:
+    """Yield what the update could not check, and what it does that the settings and the diff do not show."""
+    unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
+    if unanswered and facts.connected:
+        yield not_checked(unanswered)
+    if not declared.names_storage:
+        yield described_storage(settings)
+    if settings.production and settings.storage_class and (deletable := deletable_volumes(facts.objects)):
+        yield described_retention(deletable)
 
 
 def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenCa], facts: Facts) -> Iterator[str]:
