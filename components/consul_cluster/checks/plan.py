@@ -92,7 +92,9 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
     accessors = known_accessors(naming, update.last.accessors, facts.objects)
-    return Plan(naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, notes)
+    return Plan(
+        naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, notes
+    )
 
 
 def _lock(settings: CoreSettings, facts: Facts) -> tuple[bool, list[str]]:

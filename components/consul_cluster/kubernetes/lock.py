@@ -94,7 +94,9 @@ def create_lock_policy(cluster: Cluster, claims: Sequence[str], opts: pulumi.Res
     naming, settings = cluster.naming, cluster.settings
     spec = policy_spec(naming, settings.environment, [*locked_objects(naming, settings, claims)])
     # After the namespace: if that is refused, nothing else may be created.
-    metadata = {"name": cluster.namespace.apply(lambda _: _policy_name(naming)), "labels": naming.labels()}
+    name = cluster.namespace.apply(lambda _: _policy_name(naming))
+    # With force, because the policy of an earlier cluster outlives the deletion of its namespace.
+    metadata = {"name": name, "labels": naming.labels(), "annotations": PATCH_FORCE}
     return CustomResource(naming.lock, _API, _POLICY, metadata=metadata, spec=spec, opts=opts)
 
 
