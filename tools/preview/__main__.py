@@ -69,7 +69,7 @@ def _run(found: Target, project: Path, *, refresh: bool) -> tuple[events.Preview
             **({} if refresh else _WITHOUT_CLUSTER),
         },
     )
-    seen, failed = events.read(_events(result.stdout)), result.returncode != 0
+    seen, failed = events.read(_events(result.stdout), found.sources), result.returncode != 0
     if failed and not seen.violations and not seen.errors:
         complaint = result.stderr.partition("error: ")[2] or result.stderr or "pulumi preview failed without a message"
         # Pulumi's errors about the settings file do not name it.
@@ -78,7 +78,8 @@ def _run(found: Target, project: Path, *, refresh: bool) -> tuple[events.Preview
 
 
 def _events(output: str) -> Iterator[dict[str, Any]]:
-    for line in output.splitlines():
+    # `splitlines` would also split at U+0085, which JSON leaves as it is, and so lose the event.
+    for line in output.split("\n"):
         try:
             yield json.loads(line)
         except ValueError:

@@ -7,7 +7,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from tools.preview.properties import Difference, differences
+from policy.consul_policies.values import dig
+from tools.preview.properties import Difference, differences, printable, unmasked_inputs
 
 # The steps that reviewers see; those that may lose data come first. A replacement has two more steps, which are left
 # out: create-replacement and delete-replaced.
@@ -23,12 +24,14 @@ _WITHOUT_CLUSTER = "Cluster is unreachable"
 
 @dataclass(frozen=True)
 class Change:
-    """A change of a resource: the operation, and the properties that differ."""
+    """A change of a resource: the operation, and the properties that differ. Never show `unmasked`."""
 
     operation: str
     kind: str
     name: str
     differences: Sequence[Difference] = ()
+    urn: str = ""
+    unmasked: str = field(default="", repr=False)
 
     def __str__(self) -> str:
         """Return kind and name, as in `StatefulSet consul`."""
@@ -57,15 +60,20 @@ class Preview:
     errors: list[str] = field(default_factory=list[str])
     warnings: list[str] = field(default_factory=list[str])
     packs: list[str] = field(default_factory=list[str])
+    generated_names: set[str] = field(default_factory=set[str])
+    """The names of new objects whose suffix is random. The update generates other ones."""
+    sources: bytes = field(default=b"", repr=False)
+    """Where the secrets come from: see `Target.sources`."""
 
     def of(self, operation: str) -> list[Change]:
         """Return the changes with an operation of `OPERATIONS`, in the order of their names."""
-        return sorted((change for change in self.changes if change.operation == operation), key=str)
+        changes = (change for change in self.changes if change.operation == operation)
+        return sorted(changes, key=lambda change: (str(change), change.urn))
 
 
-def read(events: Iterable[Mapping[str, Any]]) -> Preview:
+def read(events: Iterable[Mapping[str, Any]], sources: bytes = b"") -> Preview:
     """Return the result of a preview from the engine's events."""
-    preview = Preview()
+    preview = Preview(sources=sources)
     for event in events:
         if step := event.get("resourcePreEvent"):
             _add_step(preview, step["metadata"])
@@ -91,19 +99,25 @@ def read(events: Iterable[Mapping[str, Any]]) -> Preview:
 
 def _add_step(preview: Preview, step: Mapping[str, Any]) -> None:
     type_: str = step["type"]
-    if type_ == "pulumi:pulumi:Stack" or type_.startswith("pulumi:providers:"):
+    # A provider's new configuration may send the update to another cluster.
+    if type_ == "pulumi:pulumi:Stack" or (
+        type_.startswith("pulumi:providers:") and step["op"] not in ("replace", "update")
+    ):
         return
     if step["op"] == "same":
         preview.unchanged += 1
     elif step["op"] in OPERATIONS:
         kind, name = _kind_and_name(step["urn"])
-        changed = differences(step) if step["op"] in ("replace", "update") else ()
-        preview.changes.append(Change(step["op"], kind, name, changed))
+        changed = () if step["op"] == "delete" else differences(step)
+        preview.changes.append(Change(step["op"], kind, name, changed, step["urn"], unmasked_inputs(step)))
+        old, new = (dig(step, side, "inputs", "metadata") for side in ("old", "new"))
+        if dig(new, "annotations", "pulumi.com/autonamed") == "true" and dig(new, "name") != dig(old, "name"):
+            preview.generated_names.add(dig(new, "name"))
 
 
 def _kind_and_name(urn: str) -> tuple[str, str]:
-    _, type_, name = urn.rsplit("::", 2)
-    return type_.rpartition(":")[2], name
+    _, _, type_, name = urn.split("::", 3)
+    return type_.rpartition(":")[2], printable(name)
 
 
 def _add_diagnostic(preview: Preview, diagnostic: Mapping[str, Any]) -> None:

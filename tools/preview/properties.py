@@ -1,22 +1,30 @@
-"""The differences between a resource's properties, without secrets."""
+"""The differences between a resource's properties: each by its path, in full, and without secrets."""
 
-import difflib
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
+from difflib import SequenceMatcher
+from itertools import zip_longest
 from typing import Any, cast
 
+from consul_cluster.basics.identity import COMPONENT_TYPE, REVISION_ANNOTATION
+from consul_cluster.changes.record import SERVER_SETTINGS
 from policy.consul_policies.plain_text import argument_gives_away, gives_away
-from policy.consul_policies.values import Secret, joined
+from policy.consul_policies.values import Secret, joined, mapping, sequence
 
 SECRET = "[secret]"  # noqa: S105 - as Pulumi prints it
 _UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _MISSING = object()
 
-# Longer values and texts are cut off.
-_MAX_CHARACTERS = 100
-_MAX_LINES = 30
+# Fields that may contain credentials in a form that the policies do not recognize.
+_SECRET_FIELDS = ("kubeconfig", "kubectl.kubernetes.io/last-applied-configuration")
+
+# Where the component keeps hashes of other values. Some include generated names, and some may include a weak password.
+_HASH_FIELDS = (REVISION_ANNOTATION, "REVISION", "change", SERVER_SETTINGS)
+
+# A longer list or map is shown on several lines.
+_LINE_CHARACTERS = 100
 
 
 @dataclass(frozen=True)
@@ -29,101 +37,146 @@ class Difference:
     replaces: bool = False
 
 
+class _Hash(Secret):
+    """The mark of a hash that the component derives from other values."""
+
+
 def differences(step: Mapping[str, Any]) -> Sequence[Difference]:
     """Return the properties that a step changes."""
     inputs = _state(step, "new", "inputs")
     before = {properties: _state(step, "old", properties) for properties in ("inputs", "outputs")}
-    detailed: Mapping[str, Mapping[str, Any]] = step.get("detailedDiff") or {
-        key: {"inputDiff": True} for key in _changed_keys(before["inputs"], inputs)
-    }
     found: list[Difference] = []
+    detailed: Mapping[str, Mapping[str, Any]] = step.get("detailedDiff") or {
+        key: {"inputDiff": True}
+        for key in (*before["inputs"], *inputs)
+        if key in (step.get("diffs") or ())
+        or _exact(before["inputs"].get(key, _MISSING)) != _exact(inputs.get(key, _MISSING))
+    }
     for path, how in sorted(detailed.items()):
-        removed, added = _at(before["inputs" if how.get("inputDiff") else "outputs"], path), _at(inputs, path)
-        if str(step["type"]).endswith((":Secret", ":SecretPatch")):
-            removed, added = (value if value is _MISSING else SECRET for value in (removed, added))
+        old, new = _at(before["inputs" if how.get("inputDiff") else "outputs"], path), _at(inputs, path)
         replaces = str(how.get("diffKind", "")).endswith("-replace") or path in (step.get("keys") or ())
-        for inner, old, new in _inner(path, removed, added):
-            found.append(Difference(inner, *_shown(old, new), replaces))
+        # Pulumi's secrets look equal here, although the engine says that the property changes.
+        inner = list(_compared(printable(path), old, new)) or [(printable(path), _lines(old), _lines(new))]
+        found += [Difference(*difference, replaces) for difference in inner]
     return found
 
 
-def _inner(path: str, removed: object, added: object) -> Iterator[tuple[str, object, object]]:
-    """Yield path, old and new value of each difference. Two objects are compared field by field."""
-    if isinstance(removed, Mapping) and isinstance(added, Mapping):
-        old, new = cast("Mapping[str, Any]", removed), cast("Mapping[str, Any]", added)
-        for key in _changed_keys(old, new):
-            yield from _inner(joined(path, key), old.get(key, _MISSING), new.get(key, _MISSING))
-    else:
-        yield path, removed, added
+def unmasked_inputs(step: Mapping[str, Any]) -> str:
+    """Return a step's new inputs with the secrets that are in plain text. Never show the result."""
+    return json.dumps(
+        _state(step, "new", "inputs"), sort_keys=True, default=lambda mark: isinstance(mark, _Hash) or mark.value
+    )
 
 
-def _state(step: Mapping[str, Any], side: str, properties: str) -> Mapping[str, Any]:
-    """Return a resource's properties, with secrets marked: a neighboring field may show that a value is a secret."""
-    state: Mapping[str, Any] = step.get(side) or {}
-    return _marked_fields(state.get(properties) or {})
+def printable(text: str) -> str:
+    """Return the text, or a JSON string if it has a line break or an invisible character."""
+    return text if text.isprintable() else json.dumps(text)
 
 
-def _changed_keys(old: Mapping[str, Any], new: Mapping[str, Any]) -> Iterator[str]:
-    return (key for key in {**old, **new} if not key.startswith("__") and old.get(key) != new.get(key))
+def _exact(value: object) -> str:
+    """Return a string for comparisons. For Python's `==`, true is 1."""
+    return "" if value is _MISSING else json.dumps(value, sort_keys=True, default=lambda mark: [SECRET, mark.value])
+
+
+def _compared(path: str, old: object, new: object) -> Iterator[tuple[str, Sequence[str], Sequence[str]]]:
+    """Yield the path, the removed lines and the added lines of each difference."""
+    if _exact(old) == _exact(new):
+        return
+    match old, new:
+        case dict(), dict():
+            before, after = mapping(old), mapping(new)
+            for key in {**before, **after}:
+                inner = joined(path, json.dumps(key)[1:-1])
+                yield from _compared(inner, before.get(key, _MISSING), after.get(key, _MISSING))
+        case list(), list():
+            before, after = sequence(old), sequence(new)
+            for was, now in _changed_items([*map(_exact, before)], [*map(_exact, after)]):
+                items = _MISSING if was is None else before[was], _MISSING if now is None else after[now]
+                yield from _compared(f"{path}[{was if now is None else now}]", *items)
+        case str(), str() if "\n" in old + new and not {old, new} & {_UNKNOWN, SECRET}:
+            # The quotes of `repr` show spaces at the ends of a line, and it leaves the quotes of JSON as they are.
+            before, after = ([*map(repr, text.split("\n"))] for text in (old, new))
+            for was, now in _changed_items(before, after):
+                lines = [] if was is None else [before[was]], [] if now is None else [after[now]]
+                yield f"{path}, line {((was or 0) if now is None else now) + 1}", *lines
+        case _:
+            yield path, _lines(old), _lines(new)
+
+
+def _changed_items(old: Sequence[str], new: Sequence[str]) -> Iterator[tuple[int | None, int | None]]:
+    """Yield the old and the new index of each item that differs. An inserted item does not change the next ones."""
+    for tag, old_start, old_end, new_start, new_end in SequenceMatcher(None, old, new).get_opcodes():
+        if tag != "equal":
+            pairs = zip_longest(range(old_start, old_end), range(new_start, new_end))
+            # SequenceMatcher does not match lines that are frequent.
+            yield from ((was, now) for was, now in pairs if was is None or now is None or old[was] != new[now])
+
+
+def _lines(value: object) -> Sequence[str]:
+    """Return a value as lines of JSON, without its secrets."""
+    if value is _MISSING:
+        return []
+    line = json.dumps(value, ensure_ascii=False, default=_masked)
+    text = json.dumps(
+        value,
+        ensure_ascii=not line.isprintable(),
+        default=_masked,
+        sort_keys=True,
+        indent=2 if len(line) > _LINE_CHARACTERS else None,
+    )
+    return text.replace(f'"{_UNKNOWN}"', "(known after the update)").split("\n")
+
+
+def _masked(mark: Secret) -> str:
+    return "[hash]" if isinstance(mark, _Hash) else SECRET
 
 
 def _at(properties: Any, path: str) -> object:
     """Return the value at a path in the engine's format: `spec.containers[0].image`, `data["server.json"]`."""
     value = properties
-    for name, quoted, index in re.findall(r'([^.\[\]]+)|\["((?:[^"\\]|\\.)*)"\]|\[(\d+)\]', path):
+    for name, quoted, index in re.findall(r'([^.\[\]]+)|\["((?:\\"|[^"])*)"\]|\[(\d+)\]', path):
         if isinstance(value, Mapping):
-            value = cast("Mapping[str, Any]", value).get(name or quoted, _MISSING)
+            value = cast("Mapping[str, Any]", value).get(name or quoted.replace('\\"', '"'), _MISSING)
         elif isinstance(value, list) and index and int(index) < len(cast("list[Any]", value)):
             value = cast("list[Any]", value)[int(index)]
         else:
-            return SECRET if value == SECRET else _MISSING
+            return cast("object", value) if isinstance(value, Secret) or value in (SECRET, _UNKNOWN) else _MISSING
     return cast("object", value)
 
 
-def _shown(removed: object, added: object) -> tuple[Sequence[str], Sequence[str]]:
-    """Return removed and added lines. Of texts with several lines, return only the lines that differ."""
-    if isinstance(removed, str) and isinstance(added, str) and "\n" in removed + added and added != _UNKNOWN:
-        lines = list(difflib.ndiff(removed.splitlines(), added.splitlines()))
-        gone, new = ([line[2:] for line in lines if line.startswith(sign)] for sign in ("- ", "+ "))
-        return _shortened(gone), _shortened(new)
-    gone, new = ([] if side is _MISSING else [_text(side)] for side in (removed, added))
-    return gone, new
+def _state(step: Mapping[str, Any], side: str, properties: str) -> Mapping[str, Any]:
+    """Return a resource's properties, with secrets marked: a neighboring field may show that a value is a secret."""
+    fields = {key: value for key, value in mapping(mapping(step.get(side)).get(properties)).items() if key[:2] != "__"}
+    if str(step["type"]).endswith((":Secret", ":SecretPatch")):
+        fields |= {key: _all_marked(Secret, fields[key]) for key in ("data", "stringData") if key in fields}
+    # The component's own inputs are the user's settings.
+    in_component = f"{COMPONENT_TYPE}$" in step["urn"] and step["type"] != COMPONENT_TYPE
+    return _marked("", fields, _HASH_FIELDS if in_component else ())
 
 
-def _shortened(lines: list[str]) -> list[str]:
-    cut = [line if len(line) <= _MAX_CHARACTERS else line[:_MAX_CHARACTERS] + "…" for line in lines]
-    return cut if len(cut) <= _MAX_LINES else [*cut[:_MAX_LINES], f"… {len(cut) - _MAX_LINES} more lines"]
-
-
-def _text(value: Any) -> str:
-    if value == _UNKNOWN:
-        return "(known after the update)"
-    text = json.dumps(value, ensure_ascii=False, default=lambda _: SECRET)
-    return text if len(text) <= _MAX_CHARACTERS else text[:_MAX_CHARACTERS] + "…"
-
-
-def _marked(name: str, value: Any) -> Any:
-    """Return a value in which everything that the policies take for a secret is a Secret."""
+def _marked(name: str, value: Any, hashes: Sequence[str]) -> Any:
+    """Return a value in which the fields `hashes`, and everything that the policies take for a secret, are marked."""
+    if name in hashes and (name == SERVER_SETTINGS or re.fullmatch("[0-9a-f]{16,32}", str(value))):
+        return _all_marked(_Hash, value)
     if isinstance(value, Mapping):
-        return _marked_fields(cast("Mapping[str, Any]", value))
+        fields = cast("Mapping[str, Any]", value)
+        # In an environment variable, the name tells whether `value` is a secret.
+        return {
+            key: _marked(str(fields.get("name", key)) if key == "value" else key, item, hashes)
+            for key, item in fields.items()
+            if key != "__defaults"
+        }
     if isinstance(value, list):
         items = cast("list[Any]", value)
         return [
-            _marked_if(argument_gives_away(before, item), _marked(name, item))
+            _all_marked(Secret, item) if argument_gives_away(before, item) else _marked(name, item, hashes)
             for before, item in zip(["", *items], items, strict=False)
         ]
-    return _marked_if(gives_away(name, value), value)
+    return _all_marked(Secret, value) if name in _SECRET_FIELDS or gives_away(name, value) else value
 
 
-def _marked_if(given_away: bool, value: Any) -> Any:
-    """Return a string that is given away as a Secret; unknown values and marked secrets stay."""
-    return Secret(value) if given_away and isinstance(value, str) and value not in (_UNKNOWN, SECRET) else value
-
-
-def _marked_fields(fields: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return fields with secrets marked. In an environment variable, the name tells whether `value` is a secret."""
-    return {
-        key: _marked(str(fields.get("name", key)) if key == "value" else key, item)
-        for key, item in fields.items()
-        if not key.startswith("__")
-    }
+def _all_marked(mark: type[Secret], value: Any) -> Any:
+    """Return a value, or each value of a map, with a mark. Unknown values and marked secrets stay."""
+    if isinstance(value, Mapping):
+        return {key: _all_marked(mark, item) for key, item in mapping(value).items()}
+    return value if isinstance(value, Secret) or value in (_UNKNOWN, SECRET) else mark(value)

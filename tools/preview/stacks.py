@@ -33,6 +33,8 @@ class Target:
     settings: Path
     environment: Mapping[str, str] = field(repr=False)
     note: str = ""
+    sources: bytes = field(default=b"", repr=False)
+    """The state and the settings file, whose secrets are encrypted. Empty unless the state has such a secret."""
 
 
 @contextmanager
@@ -48,7 +50,10 @@ def target(name: str, project: Path) -> Generator[Target]:
         # If the file has no encryption salt, even a preview adds one and rewrites the other values.
         settings = Path(shutil.copy(original, folder))
         if exists:
-            yield Target(name, settings, environment)
+            state = _pulumi("stack", "export", "--stack", name, environment=environment, folder=project)
+            # Only a ciphertext makes the state impossible to guess, and so a salt for hashes.
+            sources = state.encode() + settings.read_bytes() if '"ciphertext":' in state else b""
+            yield Target(name, settings, environment, sources=sources)
         else:
             yield _empty_stack(stack, settings, project, environment)
 

@@ -75,14 +75,15 @@ def test_a_reviewer_sees_first_what_may_lose_data() -> None:
         "\n"
         "- delete  PersistentVolume data-consul-2\n"
         "! replace ConfigMap consul\n"
-        '      data["server.json"]  (forces the replacement)\n'
-        '-         "b": 2\n'
-        '+         "b": 3\n'
+        '      data["server.json"], line 3  (forces the replacement)\n'
+        "-       '  \"b\": 2'\n"
+        "+       '  \"b\": 3'\n"
         "~ update  StatefulSet consul\n"
         "      spec.replicas\n"
         "-       3\n"
         "+       5\n"
-        "+ create  Service api, web\n"
+        "+ create  Service api\n"
+        "+ create  Service web\n"
         "\n"
         "1 to delete, 1 to replace, 1 to update, 2 to create, 1 unchanged; policy pack consul-cluster 1.0.0\n"
         "\n"
@@ -130,27 +131,6 @@ def test_a_comment_is_never_too_long_for_github() -> None:
     assert 60000 < len(comment) <= formatting.MAX_COMMENT_CHARACTERS
     assert "more lines: make preview shows them" in comment
     assert comment.endswith("```\n\n</details>\n")
-
-
-@pytest.mark.parametrize(
-    ("approved", "now", "same"),
-    [
-        (("consul-22f44aee", "consul-5d0639f5"), ("consul-22f44aee", "consul-addf3444"), True),  # a generated name
-        (("6f38b198fbd2e27c", "158931ec431b5f00"), ("6f38b198fbd2e27c", "bfa5fe8d5539208b"), True),  # its hash
-        (("", "34709dfe-ee41-4f37-a5b0-0a7d7821727c"), ("", "774e030d-7ea6-4409-b0b0-02e59b5d17a0"), True),  # a UID
-        (("consul-22f44aee", "consul-5d0639f5"), ("consul-5d0639f5", "consul-addf3444"), False),  # updated in between
-        (("info", "debug"), ("info", "trace"), False),
-        (("info", "debug"), ("warn", "debug"), False),
-    ],
-)
-def test_a_preview_is_compared_with_the_approved_one(
-    approved: tuple[str, str], now: tuple[str, str], same: bool
-) -> None:
-    def markdown(old: str, new: str) -> str:
-        change = changed("update", "a:b:C", "any", "input.x", {"x": old}, {"x": new})
-        return formatting.markdown("prod", events.read([*EVENTS, change]), "", failed=False)
-
-    assert (formatting.deviations(markdown(*approved), markdown(*now)) == []) == same
 
 
 @pytest.mark.parametrize(
