@@ -92,6 +92,24 @@ def test_a_stack_in_the_backend_is_compared_with_its_state(tmp_path: Path) -> No
     assert found == []
 
 
+def test_only_the_approved_change_passes(tmp_path: Path) -> None:
+    """Each preview generates other names for the new objects. Only the fingerprint shows that a secret has changed."""
+    stack = of_this_project(tmp_path / "project")
+    stack.configure(DEVELOPMENT)
+    stack.up(*WITHOUT_CLUSTER)
+    arguments, comment = ("test", "--project", str(stack.folder)), str(tmp_path / "comment.md")
+    secret = ("config", "set", "--secret", "application:password")
+    stack.pulumi(*secret, "first-secret")
+    assert "-????????" in previewed(stack, *arguments, "--comment", comment).stdout
+    again = previewed(stack, *arguments, "--approved", comment)
+    assert again.returncode == 0, again.stdout[-3000:] + again.stderr
+    stack.pulumi(*secret, "other-secret")
+    other = previewed(stack, *arguments, "--approved", comment)
+    assert other.returncode == 1
+    assert "\n+Fingerprint of all changes: " in other.stdout
+    assert "other-secret" not in other.stdout
+
+
 @pytest.mark.parametrize(
     ("program", "policy"), [("exposed_ui.py", "no-exposed-ui"), ("plain_text.py", "no-plain-text")]
 )

@@ -17,6 +17,9 @@ SECRET = "[secret]"  # noqa: S105 - as Pulumi prints it
 _UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _MISSING = object()
 
+# In the engine's events, a Pulumi secret is a map with this entry, and without its value.
+_SECRET_SIGNATURE = ("4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270")
+
 # Fields that may contain credentials in a form that the policies do not recognize.
 _SECRET_FIELDS = ("kubeconfig", "kubectl.kubernetes.io/last-applied-configuration")
 
@@ -147,15 +150,18 @@ def _at(properties: Any, path: str) -> object:
 def _state(step: Mapping[str, Any], side: str, properties: str) -> Mapping[str, Any]:
     """Return a resource's properties, with secrets marked: a neighboring field may show that a value is a secret."""
     fields = {key: value for key, value in mapping(mapping(step.get(side)).get(properties)).items() if key[:2] != "__"}
-    if str(step["type"]).endswith((":Secret", ":SecretPatch")):
-        fields |= {key: _all_marked(Secret, fields[key]) for key in ("data", "stringData") if key in fields}
     # The component's own inputs are the user's settings.
     in_component = f"{COMPONENT_TYPE}$" in step["urn"] and step["type"] != COMPONENT_TYPE
-    return _marked("", fields, _HASH_FIELDS if in_component else ())
+    marked = _marked("", fields, _HASH_FIELDS if in_component else ())
+    if str(step["type"]).endswith((":Secret", ":SecretPatch")):
+        marked |= {key: _all_marked(Secret, marked[key]) for key in ("data", "stringData") if key in marked}
+    return marked
 
 
 def _marked(name: str, value: Any, hashes: Sequence[str]) -> Any:
     """Return a value in which the fields `hashes`, and everything that the policies take for a secret, are marked."""
+    if _SECRET_SIGNATURE in mapping(value).items():
+        return SECRET
     if name in hashes and (name == SERVER_SETTINGS or re.fullmatch("[0-9a-f]{16,32}", str(value))):
         return _all_marked(_Hash, value)
     if isinstance(value, Mapping):

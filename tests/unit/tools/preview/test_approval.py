@@ -130,6 +130,12 @@ def test_a_value_in_an_unknown_map_is_not_shown_as_removed() -> None:
     assert shown(event) == [("data.a", ["1"], ["(known after the update)"])]
 
 
+def test_a_value_in_a_pulumi_secret_is_shown_as_a_secret() -> None:
+    data = {"data": {"4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270", "ciphertext": "[secret]"}}
+    event = step(data, data, detailedDiff={"data.a": {"inputDiff": True}})
+    assert shown(event) == [("data.a", ['"[secret]"'], ['"[secret]"'])]
+
+
 def test_a_new_resource_shows_its_values() -> None:
     assert '+ create  C any\n      spec\n+       {"type": "NodePort"}\n' in printed(
         step(None, {"spec": {"type": "NodePort"}})
