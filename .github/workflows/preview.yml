@@ -54,7 +54,8 @@ jobs:
       matrix:
         stack: [prod] # the stacks in the backend
     runs-on: ubuntu-latest
-    # The pull request's code runs with the secrets of this environment.
+    # The pull request's code runs with the secrets of this environment, so the environment must require a reviewer
+    # (docs/how-to/pr-checks.md).
     environment: ${{ matrix.stack }}-preview
     permissions:
       contents: read
@@ -73,22 +74,15 @@ jobs:
       - run: make packages
       - uses: pulumi/actions@8e5e406f4007fca908480587cb9893c07090f58d # v7.0.0
         with:
-          command: preview
-          stack-name: ${{ matrix.stack }}
-          policyPacks: policy
-          comment-on-pr: true
-          suppress-outputs: true
-          cloud-url: ${{ vars.PULUMI_BACKEND_URL }}
           pulumi-version: 3.280.0
-        env:
-          PULUMI_OPTION_REFRESH: "false" # this job has no kubeconfig
-          PULUMI_ACCESS_TOKEN: ${{ secrets.PULUMI_ACCESS_TOKEN }}
-          PULUMI_CONFIG_PASSPHRASE: ${{ secrets[format('PULUMI_CONFIG_PASSPHRASE_{0}', matrix.stack)] }}
-      # The comment names the changed resources; the run's summary shows the changed properties.
-      - if: success() || failure()
-        run: make preview STACK="$STACK" COMMENT="$GITHUB_STEP_SUMMARY"
+      - run: make preview STACK="$STACK" COMMENT=preview.md
         env:
           STACK: ${{ matrix.stack }}
-          PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
+          PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL || 'https://api.pulumi.com' }}
           PULUMI_ACCESS_TOKEN: ${{ secrets.PULUMI_ACCESS_TOKEN }}
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets[format('PULUMI_CONFIG_PASSPHRASE_{0}', matrix.stack)] }}
+      - if: ${{ !cancelled() && hashFiles('preview.md') != '' }}
+        run: gh pr comment "$PULL_REQUEST" --body-file preview.md
+        env:
+          PULL_REQUEST: ${{ github.event.pull_request.html_url }}
+          GH_TOKEN: ${{ github.token }}

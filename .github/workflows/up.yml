@@ -19,7 +19,7 @@ jobs:
       matrix:
         stack: [prod] # for example [staging, prod]
     runs-on: ubuntu-latest
-    # It has the same secrets as the environment of the update, but nobody must approve.
+    # It has the same secrets as the environment of the update, but nobody must approve. So only main may use it.
     environment: ${{ matrix.stack }}-plan
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1

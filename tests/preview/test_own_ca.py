@@ -4,9 +4,8 @@ import re
 import subprocess
 from pathlib import Path
 
-import yaml
-
 from tests.support.own_ca import DAY, NOW, ca, chained, own_ca
+from tests.support.policies import alarm
 from tests.support.secrets import shows
 from tests.support.stack import PROJECT_DIR, WITHOUT_CLUSTER, Stack
 
@@ -41,16 +40,13 @@ def test_an_unusable_ca_or_another_key_is_refused(stack: Stack) -> None:
 
 
 def test_a_preview_warns_before_a_ca_expires_and_the_alarm_fails(stack: Stack) -> None:
-    workflow = yaml.safe_load((PROJECT_DIR / ".github" / "workflows" / "certificates.yml").read_text())
-    alarm = workflow["jobs"]["expect-no-changes"]["steps"][-1]["run"]
     for days, warned in ((31, False), (29, True)):
         own = chained(ca("Example CA", end=NOW + days * DAY))
         stack.set_own_ca(1, own.chain, own.key)
         printed = stack.pulumi("preview").stdout
         assert ('caCertificates["1"] expires at' in printed) is warned
-        # As GitHub runs it.
-        step = subprocess.run(["bash", "-e", "-c", alarm], env={"PREVIEW": printed}, capture_output=True, check=False)
-        assert step.returncode == warned
+        stack.up(*WITHOUT_CLUSTER)
+        assert ("A CA certificate expires at" in alarm(stack)) is warned
 
 
 def test_the_page_shows_how_to_make_a_ca(stack: Stack, tmp_path: Path) -> None:

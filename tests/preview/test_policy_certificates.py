@@ -1,31 +1,38 @@
-"""The workflow Certificates: its preview expects no changes, and fails once a renewal is due."""
+"""The workflow Certificates fails 30 days before a certificate expires."""
 
 import datetime
 import json
 
-import pytest
-
-from tests.support.policies import PACK, PREVIEW_TIMEOUT_SECONDS
+from tests.support.own_ca import DAY, NOW, ca
+from tests.support.policies import alarm
 from tests.support.stack import WITHOUT_CLUSTER, Stack
 
 
-@pytest.mark.parametrize("days", [31, 29], ids=["before the window", "in the window"])
-def test_expecting_no_changes_fails_once_a_renewal_is_due(stack: Stack, days: int) -> None:
-    """Renewal is due 30 days before the end. The test changes the certificate's end in the state instead of waiting."""
-    stack.up(*WITHOUT_CLUSTER)
-    exported = json.loads(stack.pulumi("stack", "export").stdout)
-    end = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%SZ")
-    (certificate,) = [
-        resource
-        for resource in exported["deployment"]["resources"]
-        if resource["urn"].endswith("locallySignedCert:LocallySignedCert::consul-server")
-    ]
-    certificate["outputs"]["validityEndTime"] = end
-    file = stack.folder / "state.json"
-    file.write_text(json.dumps(exported))
-    stack.pulumi("stack", "import", "--file", str(file))
+def in_days(days: int) -> str:
+    return (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
-    alarm = ("preview", "--refresh=false", "--expect-no-changes", "--policy-pack", str(PACK), *WITHOUT_CLUSTER)
-    result = stack.pulumi(*alarm, check=False, timeout=PREVIEW_TIMEOUT_SECONDS)
-    assert (result.returncode != 0) == (days < 30), result.stdout + result.stderr
-    assert ("LocallySignedCert consul-server" in result.stdout) == (days < 30)
+
+def test_the_alarm_fails_30_days_before_a_certificate_expires(stack: Stack) -> None:
+    """The test changes the outputs in the state instead of waiting."""
+    stack.up(*WITHOUT_CLUSTER)
+    assert alarm(stack) == ""
+    exported = json.loads(stack.pulumi("stack", "export").stdout)
+    (root,) = (
+        resource for resource in exported["deployment"]["resources"] if resource["type"] == "pulumi:pulumi:Stack"
+    )
+    original = root["outputs"]
+
+    def alarm_with(**outputs: str | None) -> str:
+        root["outputs"] = original | outputs
+        file = stack.folder / "state.json"
+        file.write_text(json.dumps(exported))
+        stack.pulumi("stack", "import", "--file", str(file))
+        return alarm(stack)
+
+    assert alarm_with(serverCertificateExpiry=in_days(31)) == ""
+    assert "The servers' certificate expires at" in alarm_with(serverCertificateExpiry=in_days(29))
+    assert alarm_with(serverCertificateExpiry="") == "", "cert-manager renews the certificates"
+    issuer = ca("Example Root", end=NOW + 29 * DAY).pem
+    assert "A CA certificate expires at" in alarm_with(caCertificate=original["caCertificate"] + issuer)
+    for missing in ("caCertificate", "serverCertificateExpiry"):
+        assert "The expiry is unknown" in alarm_with(**{missing: None})

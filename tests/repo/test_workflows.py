@@ -64,7 +64,7 @@ def test_a_release_waits_for_every_area(tmp_path: Path) -> None:
 
 def test_every_pulumi_command_uses_the_policy_pack_of_make_preview() -> None:
     commands = [options for options in pulumi_steps() if "command" in options]
-    assert [options["command"] for options in commands] == ["preview", "preview", "up"]
+    assert [options["command"] for options in commands] == ["up"]
     for options in commands:
         assert PROJECT / options["policyPacks"] == PACK
 
@@ -100,7 +100,7 @@ def test_each_job_runs_all_stacks_and_dev_only_without_secrets(workflow: Path) -
 def test_each_stack_has_its_own_passphrase() -> None:
     expected = "${{ secrets[format('PULUMI_CONFIG_PASSPHRASE_{0}', matrix.stack)] }}"
     environments = [step["env"] for step in steps() if "PULUMI_CONFIG_PASSPHRASE" in str(step)]
-    assert [environment["PULUMI_CONFIG_PASSPHRASE"] for environment in environments] == [expected] * 6
+    assert [environment["PULUMI_CONFIG_PASSPHRASE"] for environment in environments] == [expected] * 4
 
 
 def test_an_update_is_never_cancelled_by_another_run() -> None:
@@ -127,7 +127,7 @@ def test_permissions_are_minimal() -> None:
         assert content["permissions"] == {"contents": "read"}
         for name, job in content["jobs"].items():
             expected = None
-            if any(step.get("with", {}).get("comment-on-pr") for step in job.get("steps", [])):
+            if any("gh pr comment" in step.get("run", "") for step in job.get("steps", [])):
                 expected = {"contents": "read", "pull-requests": "write"}
             elif name == "stay-enabled":
                 # It runs no code of the repository.
@@ -169,14 +169,20 @@ def test_pull_requests_of_forks_get_no_secrets() -> None:
 
 
 def test_secrets_belong_to_an_environment_of_the_stack() -> None:
-    suffixes = {("up", "up"): "", ("up", "preview"): "-plan"}
+    """Only `-preview` is open to other branches than main. It has reviewers, so a scheduled job cannot use it."""
+    suffixes = {("up", "up"): "", ("preview", "preview"): "-preview"}
     for workflow in WORKFLOWS:
         for name, job in jobs(workflow).items():
             if name == "release":
                 assert job["environment"] == "release"
             elif has_secrets(job):
-                suffix = suffixes.get((workflow.stem, name), "-preview")
+                suffix = suffixes.get((workflow.stem, name), "-plan")
                 assert job["environment"] == "${{ matrix.stack }}" + suffix
+
+
+def test_the_comment_is_the_markdown_of_make_preview() -> None:
+    *_, preview, comment = jobs(PROJECT / ".github" / "workflows" / "preview.yml")["preview"]["steps"]
+    assert preview["run"].partition(" COMMENT=")[2] == comment["run"].partition(" --body-file ")[2] == "preview.md"
 
 
 def test_dependabot_finds_every_requirements_file() -> None:

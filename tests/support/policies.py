@@ -1,5 +1,6 @@
-"""Pulumi projects whose programs violate one policy each."""
+"""Pulumi projects whose programs violate one policy each, and the certificates' alarm."""
 
+import subprocess
 from pathlib import Path
 
 import yaml
@@ -27,3 +28,15 @@ def project(folder: Path, program: str) -> Stack:
     stack = Stack(folder / "stack", project=folder)
     stack.environment["PYTHONPATH"] = str(PROJECT_DIR)
     return stack
+
+
+def alarm(stack: Stack) -> str:
+    """Run the step of the workflow Certificates as GitHub does, without a passphrase. Return its error, if it fails."""
+    workflow = yaml.safe_load((PROJECT_DIR / ".github" / "workflows" / "certificates.yml").read_text())
+    step = workflow["jobs"]["expiry"]["steps"][-1]
+    environment = {**stack.environment, "STACK": stack.name, "DAYS": str(step["env"]["DAYS"])}
+    del environment["PULUMI_CONFIG_PASSPHRASE"]
+    command = ["bash", "-eo", "pipefail", "-c", step["run"]]
+    result = subprocess.run(command, cwd=stack.project, env=environment, capture_output=True, text=True, check=False)
+    assert (result.returncode != 0) == result.stdout.startswith("::error::"), result.stdout + result.stderr
+    return result.stdout
