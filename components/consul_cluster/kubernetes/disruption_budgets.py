@@ -1,24 +1,28 @@
 """PodDisruptionBudgets: how many pods a node drain may evict at a time."""
 
 import pulumi
-from pulumi_kubernetes.policy.v1 import PodDisruptionBudget
+from pulumi_kubernetes.policy.v1 import PodDisruptionBudget, PodDisruptionBudgetSpecArgsDict
 
 from consul_cluster.basics.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.cluster import Cluster
+
+# All pods may be unready together, for example while they wait for a server. Kubernetes would then evict none.
+_UNREADY_MAY_GO: PodDisruptionBudgetSpecArgsDict = {"unhealthy_pod_eviction_policy": "AlwaysAllow"}
 
 
 def create_disruption_budgets(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
     """Create the budgets: one server and one client may be unavailable. A server is ready only after it votes."""
     naming = cluster.naming
-    budgets = [(naming.name, SERVER)]
+    # An unready server may still vote: while it is watched after a restart, or during an election.
+    budgets: list[tuple[str, str, PodDisruptionBudgetSpecArgsDict]] = [(naming.name, SERVER, {})]
     if cluster.settings.client_kind != DAEMON_SET:
         # A drain evicts no pod of a DaemonSet.
-        budgets.append((naming.clients, CLIENT))
-    for name, component in budgets:
+        budgets.append((naming.clients, CLIENT, _UNREADY_MAY_GO))
+    for name, component, policy in budgets:
         PodDisruptionBudget(
             name,
             metadata=cluster.metadata(name, component),
-            spec={"max_unavailable": 1, "selector": {"match_labels": naming.labels(component)}},
+            spec={"max_unavailable": 1, "selector": {"match_labels": naming.labels(component)}, **policy},
             opts=opts,
         )
 
@@ -31,8 +35,7 @@ def create_workload_budget(name: str, cluster: Cluster, opts: pulumi.ResourceOpt
         spec={
             "max_unavailable": 1,
             "selector": {"match_labels": cluster.naming.workload_labels(name)},
-            # All pods may be unready together, for example while Consul is down.
-            "unhealthy_pod_eviction_policy": "AlwaysAllow",
+            **_UNREADY_MAY_GO,
         },
         opts=opts,
     )

@@ -325,6 +325,12 @@ def test_agents_are_spread_over_zones(required: bool) -> None:
         assert "minDomains" not in by_key["topology.kubernetes.io/zone"]
 
 
+def test_a_drain_may_evict_unready_clients_but_not_unready_servers() -> None:
+    budgets = declare(production()).of_kind("PodDisruptionBudget")
+    policies = {name: budget["spec"].get("unhealthyPodEvictionPolicy") for name, budget in budgets.items()}
+    assert policies == {"consul": None, "consul-client": "AlwaysAllow"}
+
+
 def test_openshift_chooses_the_user_of_the_pods() -> None:
     for openshift in (False, True):
         security = pod(declare(production(openshift=openshift)), "consul")["securityContext"]
