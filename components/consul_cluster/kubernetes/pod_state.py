@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from consul_cluster.basics.identity import AGENT
+from consul_cluster.consul.agent_config import DATA_DIR
 
 READY = "Running"
 """The state of a pod that is ready."""
@@ -24,6 +25,8 @@ _DAMAGED = re.compile("Failed to start Raft|failed to get log", re.IGNORECASE)
 _NOT_DAMAGED = re.compile(
     "is too (low|large)|ProtocolVersion|no space left|quota exceeded|read-only file system|permission denied"
 )
+
+_UNWRITABLE = re.compile(f"{DATA_DIR}.*permission denied", re.IGNORECASE)
 
 _STACK_FRAME = re.compile(r"\.(go|s):\d+ \+0x")
 
@@ -86,6 +89,25 @@ def crash_remedy(how: str, stack: str, pod: str) -> str:
     return (
         "If a change has caused the crash, roll it back soon: other pods may get it too when they restart. "
         "If the cause is gone and the pod stays unready, delete the pod"
+    )
+
+
+def unwritable_volume(pod: Mapping[str, Any]) -> str:
+    """Return the cause and the way out if a server has crashed because it may not write its data; otherwise nothing."""
+    if not _UNWRITABLE.search(how := crash(pod)):
+        return ""
+    claims = [each["persistentVolumeClaim"] for each in pod["spec"]["volumes"] if "persistentVolumeClaim" in each]
+    if not claims:
+        return ""
+    # OpenShift gives the user to the container.
+    security = pod["spec"]["securityContext"] | pod["spec"]["containers"][0].get("securityContext", {})
+    owner = f"{security.get('runAsUser', 'USER')}:{security.get('fsGroup', 'GROUP')}"
+    return (
+        f"Unwritable volume: the files on the volume of the claim {claims[0]['claimName']} belong to another user, "
+        "such as root. Kubernetes does not apply the pod's fsGroup to some volumes, such as hostPath and NFS. Run "
+        f"chown -R {owner} on the volume's directory, and then kubectl -n {pod['metadata']['namespace']} delete pod "
+        f"{pod['metadata']['name']}. For a new cluster, you can set another storageClass instead. "
+        f"The server said: {how.partition('It said: ')[2]}"
     )
 
 

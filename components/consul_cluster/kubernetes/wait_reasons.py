@@ -27,6 +27,7 @@ from consul_cluster.kubernetes.pod_state import (
     paused_rollout,
     pod_state,
     slow_deletion,
+    unwritable_volume,
     with_remedy,
 )
 
@@ -162,7 +163,7 @@ def _look_at_rollout(kind: str, kubectl: Kubectl, metadata: Object) -> tuple[str
     for pod in pods:
         # An older pod may have a container that the update removes.
         added = added_container(pod, live["spec"]["template"]) if pod in own and _is_current(pod, live) else ""
-        if reason := crash(pod) or slow_deletion(pod) or added:
+        if reason := unwritable_volume(pod) or crash(pod) or slow_deletion(pod) or added:
             return f"The pod {pod['metadata']['name']}", reason
     if pending := [pod for pod in pods if pod["status"]["phase"] == "Pending"]:
         return _pending(kubectl, pending[0])

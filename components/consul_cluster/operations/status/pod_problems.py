@@ -4,7 +4,16 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import Any
 
 from consul_cluster.basics.identity import NAME_LABEL
-from consul_cluster.kubernetes.pod_state import ENDING, READY, crash, crash_remedy, obstacle, pod_state, with_remedy
+from consul_cluster.kubernetes.pod_state import (
+    ENDING,
+    READY,
+    crash,
+    crash_remedy,
+    obstacle,
+    pod_state,
+    unwritable_volume,
+    with_remedy,
+)
 
 
 def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
@@ -17,7 +26,9 @@ def cannot_start(job_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
 def crashed(stack: str, agent_pods: Mapping[str, Mapping[str, Any]]) -> Iterator[str]:
     """Yield the agents that have crashed, and have not passed their startup probes again."""
     for name, pod in agent_pods.items():
-        if how := crash(pod):
+        if cause := unwritable_volume(pod):
+            yield f"{name}: {cause}"
+        elif how := crash(pod):
             yield f"{name}: {how}. {crash_remedy(how, stack, name)}"
 
 

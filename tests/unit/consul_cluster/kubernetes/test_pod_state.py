@@ -3,6 +3,7 @@
 import pytest
 
 from consul_cluster.kubernetes.pod_state import added_container, crash, crash_remedy, paused_rollout, slow_deletion
+from consul_cluster.operations.status.pod_problems import crashed
 from tests.support.live_objects import named
 
 TEMPLATE = {"spec": {"containers": [{"name": "own"}]}}
@@ -83,3 +84,25 @@ def test_a_stack_trace_is_quoted_by_its_cause(start, said):
     ended = {"terminated": {"reason": "Error", "exitCode": 2, "message": message}}
     pod = {"metadata": {}, "status": {"phase": "Running", "containerStatuses": [status("consul", ended)]}}
     assert crash(pod).endswith(said)
+
+
+@pytest.mark.parametrize(
+    ("message", "volume", "is_owner"),
+    [
+        ("failed to setup node ID: open /consul/data/node-id: permission denied", "persistentVolumeClaim", True),
+        ("Failed to start Raft: mkdir /consul/data/raft: permission denied", "persistentVolumeClaim", True),
+        ("open /var/log/consul.log: permission denied", "persistentVolumeClaim", False),
+        ("open /consul/data/node-id: permission denied", "emptyDir", False),
+    ],
+)
+def test_a_volume_of_another_user_gets_chown_instead_of_a_rollback(message, volume, is_owner):
+    ended = {"terminated": {"reason": "Error", "exitCode": 1, "message": message}}
+    spec = {
+        "securityContext": {"fsGroup": 8},
+        "containers": [{"securityContext": {"runAsUser": 7}}],
+        "volumes": [{volume: {"claimName": "data-a"}}],
+    }
+    pod = named("Pod", "a", spec=spec, status={"phase": "Running", "containerStatuses": [status("consul", ended)]})
+    (said,) = crashed("prod", {"a": pod})
+    assert message in said
+    assert ("claim data-a" in said, "chown -R 7:8" in said, "roll it back" not in said) == (is_owner,) * 3
