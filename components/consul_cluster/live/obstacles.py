@@ -23,7 +23,7 @@ from consul_cluster.live.room import exceeded_quotas, grows, without_node
 
 # What admission says about a pod, unlike an API server that is unreachable. The second pattern is about the question.
 _REFUSED = re.compile("forbidden|denied|is invalid|failed calling webhook", re.IGNORECASE)
-_NOT_ASKED = re.compile("cannot create resource|cannot impersonate|Unable to connect|does not support dry run")
+_NOT_ASKED = re.compile("cannot create resource|Unable to connect|does not support dry run")
 
 _FULL_QUOTA = "exceeded quota"
 _CONTROLLER = "--as=system:serviceaccount:kube-system:statefulset-controller"
@@ -175,7 +175,9 @@ def expected_pod(servers: Object, running: Object, old: Object) -> Object:
         for name in {*declared, *(had.keys() - earlier.keys())}
     ]
     tolerations = [each for each in old["spec"].get("tolerations", ()) if each not in before.get("tolerations", ())]
-    added = {key: old["spec"][key] for key in ("initContainers", "priority") if key in old["spec"]}
+    same_class = spec.get("priorityClassName") == before.get("priorityClassName")
+    kept = ("initContainers", "overhead", *(("priority", "preemptionPolicy") if same_class else ()))
+    added = {key: old["spec"][key] for key in kept if key in old["spec"]}
     return {
         "spec": {**added, **spec, "containers": containers, "tolerations": spec.get("tolerations", []) + tolerations}
     }
@@ -214,8 +216,10 @@ def _dry_run(kubectl: Kubectl, servers: Object) -> Trial:
     trial = _create(kubectl, metadata["namespace"], pod)
     if not trial.refusal or _FULL_QUOTA in trial.refusal:
         return trial
-    # Only the controller's own request decides. Most users may not make it.
+    # Only the controller's own request decides. Most users may not make it, and a proxy such as Teleport refuses it in
+    # its own words. So first ask a question that admission does not see.
     try:
+        kubectl.run("--namespace", metadata["namespace"], "auth", "can-i", "create", "pods", _CONTROLLER)
         return _create(kubectl, metadata["namespace"], pod, _CONTROLLER)
     except KubectlError:
         return replace(trial, certain=False)

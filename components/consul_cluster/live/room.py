@@ -18,6 +18,8 @@ Amounts = dict[str, Decimal]
 _NODE_NAME = "metadata.name"
 _ONE_NODE = re.compile(r"(hostname|nodename|/node|^metadata\.name)$")
 
+_TOO_LITTLE = "has too little free"
+
 
 def amounts(pod: Object, kind: str = "requests") -> Amounts:
     """Return the `requests` or the `limits` of a pod, by resource."""
@@ -30,6 +32,12 @@ def amounts(pod: Object, kind: str = "requests") -> Amounts:
     for container in starters:
         for resource, amount in container.get("resources", {}).get(kind, {}).items():
             total[resource] = max(total[resource], quantity(amount))
+    # As PodRequests and PodLimits in k8s.io/component-helpers.
+    for resource, amount in pod["spec"].get("resources", {}).get(kind, {}).items():
+        total[resource] = quantity(amount)
+    for resource, amount in pod["spec"].get("overhead", {}).items():
+        if kind == "requests" or resource in total:
+            total[resource] += quantity(amount)
     return dict(total)
 
 
@@ -72,8 +80,7 @@ def without_node(
 
     This is certain only if the server's volume is on one node. Otherwise an autoscaler may add a node.
     """
-    # The scheduler evicts pods of a lower priority.
-    staying = [each for each in neighbours if each["spec"].get("priority", 0) >= new["spec"].get("priority", 0)]
+    staying = [each for each in neighbours if not _may_preempt(new, each)]
     placed = {each["metadata"]["uid"]: (each["spec"].get("nodeName"), each) for each in (*staying, *old_pods)}
     hard = (each for each in new["spec"].get("topologySpreadConstraints", ()) if "minDomains" in each)
     apart = any(each["topologyKey"] == HOSTNAME_LABEL for each in hard)
@@ -95,12 +102,19 @@ def without_node(
             local = any(_ONE_NODE.search(each["key"]) for term in terms for each in _requirements(term))
             reason = next(iter(reasons.values()), "the node of its volume does not exist")
             others = "Its volume is on that node" if local else "No other node has room, unless an autoscaler adds one"
+            # Only admission knows the priority of a new class, with which the pod may preempt others.
+            unknown = "priorityClassName" in new["spec"] and "priority" not in new["spec"] and _TOO_LITTLE in reason
             yield Finding(
                 f"No node would take a new pod of the server {name}: {reason}. {others}. Make room or uncordon the "
                 "node, or change serverResources, nodeSelector or tolerations",
-                certain=local,
+                certain=local and not unknown,
                 server=name,
             )
+
+
+def _may_preempt(pod: Object, other: Object) -> bool:
+    preempts = pod["spec"].get("preemptionPolicy") != "Never"
+    return preempts and other["spec"].get("priority", 0) < pod["spec"].get("priority", 0)
 
 
 def _requirements(term: Mapping[str, Any]) -> list[Mapping[str, Any]]:
@@ -124,5 +138,5 @@ def _refusal(node: Node, pod: Object, others: Sequence[Object]) -> str:
         if resource in node.allocatable:
             free = quantity(node.allocatable[resource]) - sum(each.get(resource, 0) for each in used)
             if amount > free:
-                return f"{node.name} has too little free {resource}"
+                return f"{node.name} {_TOO_LITTLE} {resource}"
     return ""

@@ -75,6 +75,21 @@ def test_pods_of_a_lower_priority_make_room():
     around = {"nodes": [*map(node, range(3))], "neighbours": [pod("app", "node-1", "900m")]}
     assert len(found(servers("500m"), *storage(), **around)) == 1
     assert found(servers("500m", priority=10), *storage(), **around) == []
+    assert len(found(servers("500m", priority=10, preemptionPolicy="Never"), *storage(), **around)) == 1
+
+
+@pytest.mark.parametrize(("new_class", "certain"), [("low", True), ("high", False)])
+def test_a_full_node_is_only_a_warning_while_the_new_priority_is_unknown(new_class, certain):
+    new, old = servers("500m", priorityClassName=new_class), pod("consul-2", "node-2", priority=1)
+    trial = Trial(expected_pod(new, servers(priorityClassName="low"), old))
+    neighbours = [pod("app", "node-1", "900m", priority=5)]
+    (finding,) = found(new, *storage(), nodes=[*map(node, range(3))], neighbours=neighbours, trial=trial)
+    assert finding.certain is certain
+
+
+def test_overhead_and_the_resources_of_the_whole_pod_count():
+    sandboxed = pod("app", "a", overhead={"cpu": "250m"}, resources={"requests": {"cpu": "1"}})
+    assert (str(amounts(sandboxed)["cpu"]), amounts(sandboxed, "limits")) == ("1.250", {})
 
 
 def test_a_scoped_quota_counts_only_if_the_dry_run_names_it():
@@ -106,7 +121,12 @@ def test_without_a_dry_run_only_what_admission_has_added_is_expected_again():
 
 @pytest.mark.parametrize(
     ("as_controller", "certain"),
-    [("exit", []), ("echo denied >&2; exit 1", [True]), ("echo forbidden: cannot impersonate >&2; exit 1", [False])],
+    [
+        ("exit", []),
+        ('case "$*" in *can-i*) exit ;; esac; echo denied >&2; exit 1', [True]),
+        ("echo forbidden: cannot impersonate >&2; exit 1", [False]),
+        ("echo impersonation request has been denied >&2; exit 1", [False]),
+    ],
 )
 def test_only_a_refusal_of_the_controller_is_certain(tmp_path, monkeypatch, as_controller, certain):
     write_program(
