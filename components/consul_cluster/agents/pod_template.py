@@ -149,7 +149,8 @@ def pod_template(
     """Return the template of a role's pods; `labels` select them."""
     spread = node_spread(labels, required=settings.production)
     constraints = [spread]
-    if settings.zone_spread == "required":
+    # With storage_nodes, each server has one possible node, so the constraint could only keep it from its volume.
+    if settings.zone_spread == "required" and not (role.component == SERVER and settings.storage_nodes):
         constraints.append({**spread, "topology_key": ZONE_LABEL, "when_unsatisfiable": "DoNotSchedule"})
     if settings.production and role.component == SERVER:
         spread["min_domains"] = FAILURE_DOMAINS

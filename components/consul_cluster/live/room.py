@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from decimal import Decimal
 from typing import Any, cast
 
-from consul_cluster.basics.identity import HOSTNAME_LABEL
+from consul_cluster.basics.identity import HOSTNAME_LABEL, ZONE_LABEL
 from consul_cluster.basics.kubectl import Object
 from consul_cluster.kubernetes.platform import Node
 from consul_cluster.live.findings import Finding
@@ -19,6 +19,12 @@ _NODE_NAME = "metadata.name"
 _ONE_NODE = re.compile(r"(hostname|nodename|/node|^metadata\.name)$")
 
 _TOO_LITTLE = "has too little free"
+
+_REMEDY = "Make room or uncordon the node, or change serverResources, nodeSelector or tolerations"
+_SPREAD_REMEDIES = {
+    ZONE_LABEL: "Set zoneSpread to preferred",
+    HOSTNAME_LABEL: "Set a nodeSelector that matches only the nodes with a server, or add a node that can take it",
+}
 
 
 def amounts(pod: Object, kind: str = "requests") -> Amounts:
@@ -78,22 +84,22 @@ def without_node(
 ) -> Iterator[Finding]:
     """Yield each server for whose `new` pod no node has room. `neighbours` are other pods, as far as they are known.
 
-    This is certain only if the server's volume is on one node. Otherwise an autoscaler may add a node.
+    This is certain only if the server's volume is on one node, or in a zone that has too many servers. Otherwise an
+    autoscaler may add a node.
     """
     staying = [each for each in neighbours if not _may_preempt(new, each)]
     placed = {each["metadata"]["uid"]: (each["spec"].get("nodeName"), each) for each in (*staying, *old_pods)}
-    hard = (each for each in new["spec"].get("topologySpreadConstraints", ()) if "minDomains" in each)
-    apart = any(each["topologyKey"] == HOSTNAME_LABEL for each in hard)
     servers = [each["metadata"]["uid"] for each in old_pods]
     for old in old_pods:
         name, uid = old["metadata"]["name"], old["metadata"]["uid"]
         own, _ = placed.pop(uid)
         terms = volumes.get(name, {}).get("spec", {}).get("nodeAffinity", {}).get("required", {})
         terms = terms.get("nodeSelectorTerms", ())
-        taken = {placed[each][0] for each in servers if apart and each in placed} - {own}
-        usable = [node for node in nodes if _matches(node, terms) and node.name not in taken]
+        usable = [node for node in nodes if _matches(node, terms)]
+        crowded = _crowded(new, nodes, [placed[each][0] for each in servers if each in placed])
         reasons = {
             node.name: _refusal(node, new, [pod for place, pod in placed.values() if place == node.name])
+            or crowded.get(node.name, "")
             for node in sorted(usable, key=lambda node: node.name != own)
         }
         chosen = next((node for node, reason in reasons.items() if not reason), None)
@@ -101,15 +107,40 @@ def without_node(
         if chosen is None:
             local = any(_ONE_NODE.search(each["key"]) for term in terms for each in _requirements(term))
             reason = next(iter(reasons.values()), "the node of its volume does not exist")
-            others = "Its volume is on that node" if local else "No other node has room, unless an autoscaler adds one"
+            zonal = bool(terms and reasons) and all(each.endswith(ZONE_LABEL) for each in reasons.values())
+            others = "No other node has room, unless an autoscaler adds one"
+            if local or zonal:
+                others = f"Its volume is {'on that node' if local else 'in that zone'}"
+            way = _SPREAD_REMEDIES.get(reason.rpartition(" ")[2], _REMEDY)
             # Only admission knows the priority of a new class, with which the pod may preempt others.
             unknown = "priorityClassName" in new["spec"] and "priority" not in new["spec"] and _TOO_LITTLE in reason
             yield Finding(
-                f"No node would take a new pod of the server {name}: {reason}. {others}. Make room or uncordon the "
-                "node, or change serverResources, nodeSelector or tolerations",
-                certain=local and not unknown,
+                f"No node would take a new pod of the server {name}: {reason}. {others}. {way}",
+                certain=(local or zonal) and not unknown,
                 server=name,
             )
+
+
+def _crowded(pod: Object, nodes: Sequence[Node], server_nodes: Sequence[str]) -> dict[str, str]:
+    """Return, by node, why the pod's required spread rules it out. `server_nodes` has the node of each other server.
+
+    The scheduler also counts the nodes and zones that the pod's volume cannot reach (kubernetes#116629).
+    """
+    spec, found = pod["spec"], dict[str, str]()
+    eligible = [node for node in nodes if not node.refusal(spec.get("nodeSelector", {}), spec.get("tolerations", ()))]
+    for constraint in spec.get("topologySpreadConstraints", ()):
+        if constraint.get("whenUnsatisfiable") == "ScheduleAnyway":
+            continue
+        key = constraint["topologyKey"]
+        domains = {node.name: node.labels[key] for node in eligible if key in node.labels}
+        counts = {domain: sum(domains.get(name) == domain for name in server_nodes) for domain in domains.values()}
+        fewest = min(counts.values()) if len(counts) >= constraint.get("minDomains", 1) else 0
+        for node in eligible:
+            if node.name not in domains:
+                found[node.name] = f"{node.name} lacks the label {key}"
+            elif counts[domains[node.name]] - fewest >= constraint.get("maxSkew", 1):
+                found[node.name] = f"on {node.name}, it would break the servers' even spread over {key}"
+    return found
 
 
 def _may_preempt(pod: Object, other: Object) -> bool:

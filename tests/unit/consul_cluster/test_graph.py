@@ -325,6 +325,12 @@ def test_agents_are_spread_over_zones(required: bool) -> None:
         assert "minDomains" not in by_key["topology.kubernetes.io/zone"]
 
 
+def test_no_spread_over_zones_keeps_a_server_from_its_storage_node() -> None:
+    recorder = declare(production(zone_spread="required", storage_class="", storage_nodes=("a", "b", "c")))
+    for name, keys in (("consul", 1), ("consul-client", 2)):
+        assert len(pod(recorder, name)["topologySpreadConstraints"]) == keys
+
+
 def test_a_drain_may_evict_unready_clients_but_not_unready_servers() -> None:
     budgets = declare(production()).of_kind("PodDisruptionBudget")
     policies = {name: budget["spec"].get("unhealthyPodEvictionPolicy") for name, budget in budgets.items()}

@@ -71,6 +71,38 @@ def test_a_server_that_can_move_gets_at_most_a_warning():
     assert found(spread, *storage(ZONE_LABEL), nodes=[*nodes, node(3)]) == []
 
 
+def test_a_new_node_keeps_servers_that_share_a_node_from_their_local_volumes():
+    five = servers(topologySpreadConstraints=[{"topologyKey": HOSTNAME_LABEL, "maxSkew": 1, "minDomains": 3}])
+    five["spec"]["replicas"] = 5
+    places = {ordinal: f"node-{ordinal % 3}" for ordinal in range(5)}
+    objects = [
+        each
+        for ordinal, place in places.items()
+        for each in (pod(f"consul-{ordinal}", place), claim(ordinal), volume(ordinal, {HOSTNAME_LABEL: place}))
+    ]
+    assert [*obstacles(five, Surroundings(objects, [*map(node, range(3))]))] == []
+    findings = [*obstacles(five, Surroundings(objects, [*map(node, range(4))]))]
+    assert {each.server for each in findings} == {"consul-0", "consul-1", "consul-3", "consul-4"}
+    assert all(each.certain and "Set a nodeSelector" in each.text for each in findings)
+
+
+@pytest.mark.parametrize(
+    ("zones", "rule", "stuck"),
+    [
+        ("aab", "DoNotSchedule", set()),
+        ("aabc", "DoNotSchedule", {"consul-0", "consul-1"}),
+        ("aabc", "ScheduleAnyway", set()),
+    ],
+)
+def test_a_required_spread_keeps_servers_from_uneven_zonal_volumes(zones, rule, stuck):
+    spread = servers(topologySpreadConstraints=[{"topologyKey": ZONE_LABEL, "maxSkew": 1, "whenUnsatisfiable": rule}])
+    nodes = [Node(f"node-{number}", {ZONE_LABEL: zone}) for number, zone in enumerate(zones)]
+    disks = [each for ordinal in range(3) for each in (claim(ordinal), volume(ordinal, {ZONE_LABEL: zones[ordinal]}))]
+    findings = found(spread, *disks, nodes=nodes)
+    assert {each.server for each in findings} == stuck
+    assert all(each.certain and each.text.endswith("Set zoneSpread to preferred") for each in findings)
+
+
 def test_pods_of_a_lower_priority_make_room():
     around = {"nodes": [*map(node, range(3))], "neighbours": [pod("app", "node-1", "900m")]}
     assert len(found(servers("500m"), *storage(), **around)) == 1
