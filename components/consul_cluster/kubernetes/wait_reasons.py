@@ -204,9 +204,10 @@ def _pending(kubectl: Kubectl, pod: Object) -> tuple[str, str]:
 def _unbound_claims(kubectl: Kubectl, pod: Object) -> list[str]:
     """Return why each claim of a pod has no volume, unless the claim only waits for the pod."""
     sources = (volume.get("persistentVolumeClaim") for volume in pod["spec"].get("volumes", ()))
-    found: list[str] = []
-    for name in (source["claimName"] for source in sources if source):
-        claim = kubectl.get(pod["metadata"]["namespace"], "persistentvolumeclaim", name)
+    names, found = [f"pvc/{source['claimName']}" for source in sources if source], list[str]()
+    # The scheduler itself names a claim that does not exist.
+    for claim in kubectl.objects(pod["metadata"]["namespace"], *names, "--ignore-not-found") if names else ():
+        name = claim["metadata"]["name"]
         events = _events(kubectl, claim) if claim["status"]["phase"] != "Bound" else ()
         said = [each for each in events if not each["reason"].startswith("WaitFor")]
         if last := [each for each in said if each["type"] == "Warning"] or said:
