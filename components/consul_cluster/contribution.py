@@ -13,6 +13,7 @@ from consul_cluster.consul.acl_tokens import Token
 from consul_cluster.consul.agent_config import ACL_DIR
 from consul_cluster.kubernetes.connections import Connection
 from consul_cluster.kubernetes.platform import Api
+from consul_cluster.kubernetes.references import Reference
 from consul_cluster.settings import CoreSettings, Problem
 
 STEP_FILES_DIR = f"{ACL_DIR}/policies"
@@ -63,6 +64,8 @@ class Contribution:
     warnings: Sequence[str] = ()
     apis: Sequence[Api] = ()
     """The update is refused if Kubernetes lacks one."""
+    references: Sequence[Reference] = ()
+    """The update warns of each of these objects that does not exist."""
     inquiries: Sequence[Inquiry] = ()
 
     workloads: Sequence[str] = ()

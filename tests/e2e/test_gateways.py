@@ -120,7 +120,7 @@ def test_routes_lead_by_host_and_path(gated: Stack, mesh: Consul) -> None:
     for path, code in (("ready", "200"), ("other", "404")):
         assert status(mesh, f"{DOOR}/{path}", "--header", "Host: a.old.test:80") == code
     assert {status(mesh, f"{DOOR}:{port}/health") for port in (80, 5432)} == {"200"}
-    assert "needs the Secret absent" in previewed_with(gated, LISTENERS[1] | {"tlsSecret": "absent"})
+    assert "has no Secret absent" in previewed_with(gated, LISTENERS[1] | {"tlsSecret": "absent"})
     assert "2 of the 2 instances of store that Envoy knows are healthy" in explained(gated, "door_gateway")
     assert "No problems" in consul_cluster(gated, "status", gated.name)
 

@@ -14,6 +14,7 @@ from consul_cluster.addons.mesh.add_on import Mesh
 from consul_cluster.addons.monitoring.add_on import Monitoring
 from consul_cluster.addons.official_chart.add_on import OfficialChart
 from consul_cluster.addons.peering.add_on import Peering
+from consul_cluster.addons.references import add_on_references
 from consul_cluster.addons.snapshots.add_on import Snapshots
 from consul_cluster.addons.syncs.add_on import Syncs
 from consul_cluster.addons.team_rules.add_on import TeamRules
@@ -24,6 +25,7 @@ from consul_cluster.changes.update import Update
 from consul_cluster.contribution import Contribution, combined
 from consul_cluster.engine.failures import Failure
 from consul_cluster.kubernetes.cluster import Cluster
+from consul_cluster.kubernetes.references import public_values
 from consul_cluster.phases import Foundation, HealthyCore
 
 ADD_ONS: tuple[type[AddOn], ...] = (
@@ -51,7 +53,8 @@ class AddOns:
 
     def contribute(self, naming: Naming, settings: Settings, update: Update) -> Contribution:
         """Return what the core must do for the add-ons. Pure."""
-        return combined(each.contribute(naming, settings, update) for each in self._all)
+        named = Contribution(references=[*add_on_references(public_values(settings), naming.namespace)])
+        return combined([*(each.contribute(naming, settings, update) for each in self._all), named])
 
     def create_checks(self, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
         """Create the Jobs that run before the pre-flight check."""

@@ -143,14 +143,10 @@ class ServersGuard:
             pulumi.info(unanswered)
         settings = self._plan.settings
         if pulumi.runtime.is_dry_run():
-            # The update creates the stack's own objects first. Other resources may create the user's, and those on
+            # The update creates the stack's own objects first, and the plan has warned of the user's. Resources on
             # which the component depends may remove any obstacle.
-            users = {name for each in settings.extra_volumes for name in (each.secret, each.config_map)}
-            found = [
-                each._replace(certain=each.certain and not each.missing and not self._plan.depends)
-                for each in found
-                if not each.missing or each.missing in users
-            ]
+            depends = self._plan.depends
+            found = [each._replace(certain=each.certain and not depends) for each in found if not each.missing]
         refused = [each.text for each in found if each.certain and not settings.allow_degraded]
         for finding in found:
             if finding.text not in refused:

@@ -141,7 +141,8 @@ def test_the_program_runs_the_check_again_before_it_restores_the_agents_config_m
 
 def test_an_update_without_kubectl_says_what_it_has_not_checked(stack, consul):
     printed = " ".join(automated(stack, "preview").stdout.split())
-    assert "Not checked: nodes, IngressClasses, the cluster's volumes and addresses. The reason: kubectl is" in printed
+    subjects = "nodes, IngressClasses, the cluster's volumes and addresses, the objects that settings name"
+    assert f"Not checked: {subjects}. The reason: kubectl is" in printed
     with stack.configured(stack.settings | RESTART):
         assert "Not checked: whether the servers' new pods can start" in automated(stack, "preview").stdout
 

@@ -24,7 +24,7 @@ _PULUMI = "pulumi-kubernetes"
 _NAMED_FIELDS = 3
 
 # The key of an encrypted value in the state.
-_SECRET = "ciphertext"  # noqa: S105 - a key
+SECRET = "ciphertext"  # noqa: S105 - a key
 
 # Kubernetes completes this field when it binds the volume.
 _BOUND = "spec.claimRef"
@@ -77,14 +77,14 @@ def _revision(subject: Object) -> str | None:
 
 def _other_values(declared: Any, recorded: Any, live: Any, path: str) -> Iterator[str]:
     """Yield the declared paths whose live value is neither declared nor recorded, except those with a secret."""
-    if all(isinstance(each, dict) for each in (declared, recorded, live)) and _SECRET not in recorded:
+    if all(isinstance(each, dict) for each in (declared, recorded, live)) and SECRET not in recorded:
         for key in declared:
             yield from _other_values(declared[key], recorded.get(key), live.get(key), f"{path}.{key}")
     # The state omits null values, which the items of a list may have.
     elif all(isinstance(each, list) for each in (declared, recorded, live)) and len(recorded) == len(live):
         for index, items in enumerate(zip(declared, recorded, live, strict=False)):
             yield from _other_values(*items, f"{path}[{index}]")
-    elif live not in (declared, recorded) and _SECRET not in str(recorded):
+    elif live not in (declared, recorded) and SECRET not in str(recorded):
         yield path
 
 
@@ -92,7 +92,7 @@ def _restored_selector(declared: Object, live: Object) -> str:
     """Return the JSON patch that removes what others have added to an object's selector; nothing if they have not."""
     for key in ("selector", "podSelector"):
         own, found = (each.get("spec", {}).get(key) for each in (declared, live))
-        if own is not None and found and _SECRET not in str(own) and _keys(found) - _keys(own):
+        if own is not None and found and SECRET not in str(own) and _keys(found) - _keys(own):
             return json.dumps([{"op": "replace", "path": f"/spec/{key}", "value": own}])
     return ""
 
