@@ -16,6 +16,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.own_state import own_state
 from consul_cluster.changes.update import ADOPTS, Update, update_of
 from consul_cluster.checks.location import Found, locate
+from consul_cluster.checks.missing_objects import with_missing_objects
 from consul_cluster.contribution import Contribution, Question
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
@@ -69,7 +70,7 @@ def observe(
     naming, connected = Naming(name, settings.namespace), is_connected()
     state, opts = own_state(naming, read_state(), opts)
     update = update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=connected)
-    added = contribute(naming, settings, update)
+    added = with_missing_objects(contribute(naming, settings, update), settings)
     apis = tuple(api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types)
     needs_class = update.new_volumes and not settings.storage_nodes
     platform = (
