@@ -79,6 +79,12 @@ def crash(pod: Mapping[str, Any]) -> str:
     return ""
 
 
+def has_ended(pod: Mapping[str, Any]) -> bool:
+    """Return whether a pod's agent has ended, and Kubernetes has not restarted it yet."""
+    containers = pod["status"].get("containerStatuses", ())
+    return any(container["name"] == AGENT and "terminated" in container["state"] for container in containers)
+
+
 def crash_remedy(how: str, stack: str, pod: str) -> str:
     """Return what to do about what `crash` has returned."""
     if _DAMAGED.search(how) and not _NOT_DAMAGED.search(how):

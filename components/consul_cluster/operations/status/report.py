@@ -12,7 +12,7 @@ from consul_cluster.agents.memory import HIGH_NEED_PERCENT, need_percent
 from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.basics.quorum import majority
-from consul_cluster.kubernetes.pod_state import READY, pod_state
+from consul_cluster.kubernetes.pod_state import READY, has_ended, pod_state
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import container_of_agent
 from consul_cluster.operations.status.answers import AgentAnswer, Answers
@@ -182,10 +182,11 @@ def _why_no_leader(cluster: RecordedCluster, answers: Answers) -> str:
     servers = cluster.naming.server_pods(int(cluster.settings["serverReplicas"]))
     known = [answers.agents[name].knows_leader for name in servers if name in answers.agents]
     # A pod that runs and is not ready may have a server that leads.
+    running = [name for name in servers if pod_state(answers.pods.get(name)).startswith(READY)]
     silent = [
         name
-        for name in servers
-        if pod_state(answers.pods.get(name)).startswith(READY) and name not in (*answers.agents, *answers.stopped)
+        for name in running
+        if name not in (*answers.agents, *answers.stopped) and not has_ended(answers.pods[name])
     ]
     return _UNKNOWN_LEADER if any(known) or (not known and len(silent) >= majority(len(servers))) else _NO_LEADER
 

@@ -186,6 +186,12 @@ def test_the_advice_to_recover_needs_proof_that_no_server_leads(
     assert ("recover" in problem) is not may_lead
 
 
+def test_servers_that_have_crashed_are_not_taken_for_overloaded() -> None:
+    ended = {"name": "consul", "state": {"terminated": {"reason": "Error", "exitCode": 1}}}
+    pods = dict.fromkeys(NAMES, RUNNING | {"status": {"phase": "Running", "containerStatuses": [ended]}})
+    assert any(problem.startswith("No server leads") for problem in problems(Answers(pods, {})))
+
+
 def test_a_leader_that_tells_nobody_who_votes_still_leads() -> None:
     agents = {**HEALTHY.agents, "consul-1": replace(ANSWER, leads=True)}
     found = status(cluster(), replace(HEALTHY, agents=agents, raft_peers=(), token_problem="no management token"), NOW)  # noqa: S106
