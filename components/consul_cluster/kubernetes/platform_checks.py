@@ -69,7 +69,7 @@ def platform_warnings(settings: CoreSettings, update: Update, platform: Platform
     if isinstance(platform.nodes, Sequence):
         yield from _node_warnings(settings, update, platform.nodes)
     if isinstance(classes := platform.ingress_classes, Classes) and (wanted := settings.named_ingress_class):
-        if wanted not in classes.names:
+        if wanted not in classes.names and not settings.ingress_is_local:
             yield f"{PROJECT}:ingressClass: this Kubernetes has no such IngressClass; it has {listed(classes.names)}"
     elif isinstance(classes, Classes) and not classes.default:
         remedy = "Set ingressClass" if classes.names else "Install an ingress controller"

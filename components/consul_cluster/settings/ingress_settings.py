@@ -13,6 +13,9 @@ from consul_cluster.settings.value_types import Annotations, Host, OptionalLabel
 # The annotation that ingressClass has replaced: https://kubernetes.io/docs/concepts/services-networking/ingress/#deprecated-annotation
 _CLASS = "kubernetes.io/ingress.class"
 
+# The IngressClass of the local Kubernetes (tools/devcluster/addons.py), which Pulumi.dev.yaml names.
+_LOCAL_CLASS = "devcluster"
+
 _OF_INGRESS_ONLY = ("ingress_class", "ingress_annotations", "ingress_tls_secret", "ingress_await")
 
 # The last label of a host name is not a number (RFC 1123, section 2.1), so this refuses IP addresses.
@@ -129,6 +132,11 @@ class IngressSettings(Topic):
     def named_ingress_class(self) -> str:
         """Return the class that the setting or the older annotation names; empty for the default class."""
         return self.ingress_class or self.ingress_annotations.get(_CLASS, "")
+
+    @property
+    def ingress_is_local(self) -> bool:
+        """Return whether the Ingress is meant only for the local Kubernetes, as that of Pulumi.dev.yaml is."""
+        return self.ingress_class == _LOCAL_CLASS and self.ingress_host.endswith(".localhost")
 
     @property
     def exposes_ui_service(self) -> bool:

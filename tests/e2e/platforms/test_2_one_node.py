@@ -82,7 +82,7 @@ def test_a_new_clone_needs_only_pulumi_up(first):
     clone, said = first
     assert len(clone.consul().alive()) == 6
     assert "The servers' volumes: the StorageClass standard." in said
-    assert "no default IngressClass; it has none" in said
+    assert "no such IngressClass" not in said
     assert [line.split(":")[0] for line in clone.changed_lines()] == ["+encryptionsalt"]
 
 
@@ -108,7 +108,7 @@ def test_the_project_may_have_another_name(cluster, tmp_path):
     clone.pulumi("config", "set", "ingressHost", "renamed.localhost")
     said = clone.pulumi("preview")
     assert "https://renamed.localhost:18443" in said
-    assert "cannot remove or reset environment, ingressEnabled, ingressPort, ingressNamespace" in said
+    assert "cannot remove or reset environment, ingressEnabled, ingressPort, ingressClass, ingressNamespace" in said
     clone.pulumi("config", "set", "serverReplicas", "4")
     assert "my-consul:serverReplicas = 4 cannot be used" in clone.pulumi("preview", check=False)
 

@@ -4,6 +4,7 @@ from unittest.mock import Mock
 
 import pulumi
 import pytest
+import yaml
 
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.all_settings import Settings
@@ -21,6 +22,8 @@ from tests.support.add_ons import added
 from tests.support.graph import development, production
 from tests.support.plans import facts_of
 from tests.support.settings import DEVELOPMENT, as_config
+from tests.support.stack import PROJECT_DIR
+from tools.devcluster.addons import INGRESS_CLASS
 
 NEW = Update(servers_so_far=3)
 RUNNING = Update(Record(mark=Mark(), servers_so_far=3), servers_so_far=3)
@@ -175,12 +178,24 @@ def test_too_few_nodes_are_named_with_their_obstacles():
         ({"ingress_class": "nginx"}, Classes(["nginx"]), ""),
         ({"ingress_annotations": {"kubernetes.io/ingress.class": "nginx"}}, Classes(["nginx"]), ""),
         ({"ingress_class": "alb"}, Classes(["nginx"], "nginx"), "no such IngressClass; it has nginx"),
+        ({"ingress_class": INGRESS_CLASS}, Classes(["nginx"], "nginx"), "no such IngressClass; it has nginx"),
     ],
 )
 def test_an_ingress_without_a_class_is_a_warning(changes, classes, expected):
     settings = development(ingress_enabled=True, ingress_host="a.example", **changes)
     said = "".join(platform_warnings(settings, NEW, Platform(ingress_classes=classes)))
     assert (expected in said, bool(said)) == (True, bool(expected))
+
+
+def stack_dev() -> Settings:
+    config = yaml.safe_load((PROJECT_DIR / "Pulumi.dev.yaml").read_text())["config"]
+    return Settings.parse(as_config({key.partition(":")[2]: value for key, value in config.items()}), set())
+
+
+def test_the_stack_dev_names_the_local_class_and_does_not_miss_it_elsewhere() -> None:
+    settings = stack_dev()
+    assert settings.ingress_class == INGRESS_CLASS
+    assert [*platform_warnings(settings, NEW, Platform(ingress_classes=Classes(["nginx"], "nginx")))] == []
 
 
 def test_openshift_is_recognized():
