@@ -22,7 +22,7 @@ from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.lock import unlocked
-from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
+from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, without_local_ingress
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live.accessors import known_accessors
 from consul_cluster.live.findings import Move, by_name, deleted_storage, described_moves, detached_pods, moved_agents
@@ -60,7 +60,7 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     naming, platform, depends = facts.naming, facts.platform, bool(facts.opts.depends_on)
     _check_declaration(declared, facts)
     _check_location(facts)
-    settings = with_storage(declared, facts.update, platform, depends=depends)
+    settings = without_local_ingress(with_storage(declared, facts.update, platform, depends=depends), platform)
     moves, adopts = moved_agents(naming, facts.objects), facts.update.adopts
     # The volumes are part of the update's record.
     update = update_of(naming.name, settings, facts.state, adopts=adopts, connected=facts.connected, moved=bool(moves))

@@ -64,6 +64,18 @@ def _zones(settings: CoreSettings, nodes: Sequence[Node]) -> list[str]:
     return sorted({node.labels[ZONE_LABEL] for node in selected if ZONE_LABEL in node.labels})
 
 
+def without_local_ingress(settings: CoreSettings, platform: Platform) -> CoreSettings:
+    """Return the settings without an Ingress that is meant for the local Kubernetes, if this is another one.
+
+    The AWS Load Balancer Controller refuses every Ingress whose class does not exist:
+    https://github.com/kubernetes-sigs/aws-load-balancer-controller/pull/1902
+    """
+    classes = platform.ingress_classes
+    if settings.ingress_is_local and isinstance(classes, Classes) and settings.ingress_class not in classes.names:
+        return settings.model_copy(update={"ingress_enabled": False})
+    return settings
+
+
 def platform_warnings(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[str]:
     """Yield what may not work on this Kubernetes."""
     if isinstance(platform.nodes, Sequence):

@@ -88,7 +88,8 @@ def test_a_new_clone_needs_only_pulumi_up(first):
 
 def test_the_printed_command_leads_to_the_ui(first):
     clone, said = first
-    assert "The Ingress at https://consul.localhost:18443 does not route to the web UI" in said
+    assert clone.consul().objects("ingresses") == []
+    assert "does not route to the web UI" not in said
     url, command = re.search(r"The web UI: (\S+), while this command runs: (kubectl .*? 8501)", said).groups()
     trust = ssl.create_default_context(cadata=clone.consul().secret("consul")["ca.pem"])
     with subprocess.Popen(command.split(), env=clone.environment, stdout=subprocess.PIPE, text=True) as forward:
@@ -105,9 +106,9 @@ def test_the_project_may_have_another_name(cluster, tmp_path):
     project.write_text(project.read_text().replace("name: consul-cluster", "name: my-consul", 1))
     clone.pulumi("stack", "init")
     clone.pulumi("config", "set", "namespace", "renamed")
-    clone.pulumi("config", "set", "ingressHost", "renamed.localhost")
+    clone.pulumi("config", "set", "ingressHost", "renamed.example")
     said = clone.pulumi("preview")
-    assert "https://renamed.localhost:18443" in said
+    assert "https://renamed.example:18443" in said
     assert "cannot remove or reset environment, ingressEnabled, ingressPort, ingressClass, ingressNamespace" in said
     clone.pulumi("config", "set", "serverReplicas", "4")
     assert "my-consul:serverReplicas = 4 cannot be used" in clone.pulumi("preview", check=False)

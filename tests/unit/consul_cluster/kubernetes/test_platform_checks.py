@@ -15,7 +15,7 @@ from consul_cluster.changes.update import Update
 from consul_cluster.checks.plan import decide
 from consul_cluster.contribution import Question
 from consul_cluster.kubernetes.platform import Classes, Node, Platform, classes_in, listed, needed_apis, nodes_in
-from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings
+from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, without_local_ingress
 from consul_cluster.kubernetes.storage_choice import with_storage
 from consul_cluster.settings import SettingsError
 from tests.support.add_ons import added
@@ -196,6 +196,16 @@ def test_the_stack_dev_names_the_local_class_and_does_not_miss_it_elsewhere() ->
     settings = stack_dev()
     assert settings.ingress_class == INGRESS_CLASS
     assert [*platform_warnings(settings, NEW, Platform(ingress_classes=Classes(["nginx"], "nginx")))] == []
+
+
+@pytest.mark.parametrize(
+    ("classes", "has_ingress"),
+    [(Classes([INGRESS_CLASS]), True), (Classes(["alb"], "alb"), False), (Classes(), False), (None, True)],
+    ids=["the local Kubernetes", "another controller", "no controller", "unknown"],
+)
+def test_the_stack_dev_has_no_ingress_on_another_kubernetes(classes: Classes | None, has_ingress: bool) -> None:
+    settings = without_local_ingress(stack_dev(), Platform(ingress_classes=classes))
+    assert (settings.has_ingress, bool(settings.ui_url)) == (has_ingress, has_ingress)
 
 
 def test_openshift_is_recognized():
