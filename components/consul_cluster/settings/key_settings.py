@@ -63,7 +63,8 @@ class KeySettings(Topic):
     certificate_renewal_hours: Annotated[
         Hours,
         Setting(
-            purpose="How many hours before a certificate expires an update renews it (default: 30 days)",
+            purpose="How many hours before a certificate expires its renewal is overdue, and alerts fire (default: 30 "
+            "days). An update renews it in these hours, and in the whole second half of its validity",
             allowed="hours, 1 or more, at most 90 % of certificateValidityHours",
             change=Change("in place; applies from the next update on"),
         ),
@@ -169,6 +170,11 @@ class KeySettings(Topic):
     def issuer(self) -> str | None:
         """Return the ClusterIssuer of cert-manager that signs certificates; None if this program does."""
         return self.ca_issuers.get(str(self.ca_keys[0]))
+
+    def early_renewal_hours(self, validity_hours: int) -> int:
+        """Return how many hours before its expiry a certificate with this validity is renewed."""
+        # An update must be able to renew every certificate that an alert reports.
+        return max(validity_hours // 2, self.certificate_renewal_hours)
 
     def _conflicts(self) -> Iterator[Conflict]:
         validity, of_ca = self.certificate_validity_hours, self.ca_validity_hours

@@ -64,8 +64,8 @@ def _printed_time(time: str) -> str:
 class Authority:
     """The certificate authority: a CA for each generation in `caKeys`. The first one signs, and agents trust all.
 
-    `pulumi up` renews a certificate that expires within `certificate_renewal_hours`. A renewed CA certificate has the
-    same key and the same subject, so agents with the old CA certificate and agents with the new one trust each other.
+    `pulumi up` renews a certificate that expires within `early_renewal_hours`. A renewed CA certificate has the same
+    key and the same subject, so agents with the old CA certificate and agents with the new one trust each other.
     """
 
     certificates: pulumi.Output[str]
@@ -97,7 +97,7 @@ class Authority:
                 set_subject_key_id=True,
                 subject={"common_name": ca_name(generation)},
                 validity_period_hours=settings.ca_validity_hours,
-                early_renewal_hours=settings.certificate_renewal_hours,
+                early_renewal_hours=settings.early_renewal_hours(settings.ca_validity_hours),
                 allowed_uses=["cert_signing", "crl_signing"],
                 opts=opts,
             )
@@ -169,7 +169,7 @@ class Authority:
             ca_cert_pem=self._certificate,
             set_subject_key_id=True,
             validity_period_hours=self._settings.certificate_validity_hours,
-            early_renewal_hours=self._settings.certificate_renewal_hours,
+            early_renewal_hours=self._settings.early_renewal_hours(self._settings.certificate_validity_hours),
             # A server is also a client of the other servers.
             allowed_uses=["digital_signature", "key_encipherment", "server_auth", "client_auth"],
             opts=opts,

@@ -189,7 +189,7 @@ def certificate_spec(
         "ipAddresses": [LOOPBACK],
         "usages": _USAGES,
         "duration": f"{settings.certificate_validity_hours}h0m0s",
-        "renewBefore": f"{settings.certificate_renewal_hours}h0m0s",
+        "renewBefore": f"{settings.early_renewal_hours(settings.certificate_validity_hours)}h0m0s",
         "privateKey": {"algorithm": "ECDSA", "size": 256, "rotationPolicy": "Always"},
         "issuerRef": {"group": _GROUP, "kind": _ISSUER_KIND, "name": issuer},
     }

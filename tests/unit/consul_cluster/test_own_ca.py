@@ -164,7 +164,7 @@ def test_cert_manager_issues_a_certificate_for_each_role() -> None:
             "ipAddresses": ["127.0.0.1"],
             "usages": ["digital signature", "key encipherment", "server auth", "client auth"],
             "duration": "2000h0m0s",
-            "renewBefore": "500h0m0s",
+            "renewBefore": "1000h0m0s",
             "privateKey": {"algorithm": "ECDSA", "size": 256.0, "rotationPolicy": "Always"},
             "issuerRef": {"group": "cert-manager.io", "kind": "ClusterIssuer", "name": "consul-ca"},
         }

@@ -106,7 +106,7 @@ def _down_alerts(naming: Naming, settings: Settings) -> Iterator[dict[str, Any]]
 
 def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> Iterator[dict[str, Any]]:
     servers, clients = pod_matchers(naming, naming.name), pod_matchers(naming, naming.clients)
-    renewal = settings.certificate_renewal_hours * HOUR_SECONDS
+    overdue = settings.certificate_renewal_hours * HOUR_SECONDS
     renew = "Run `pulumi up`, which renews the certificates of servers and clients. No agent restarts."
     renew_ca = "Run `pulumi up`, which renews it."
     if settings.issuer:
@@ -116,11 +116,11 @@ def _expiry_alerts(naming: Naming, settings: Settings, ca_expiry: datetime) -> I
         if settings.issuer:
             renew_ca += " Then run `consul-cluster rotate certificates STACK`."
     ends = "ends in {{ $value | humanizeDuration }}"
-    for severity, seconds in (("warning", renewal), ("critical", renewal // 4)):
+    for severity, seconds in (("warning", overdue), ("critical", overdue // 4)):
         yield alert_rule(
             naming,
             "ConsulCertificateExpiring",
-            # cert-manager renews when `renewal` is left. If only half of it is left, the renewal has failed.
+            # cert-manager renews at the latest when `overdue` is left. With half of it left, the renewal has failed.
             f"consul_agent_tls_cert_expiry{{{servers}}} < {seconds // 2 if settings.issuer else seconds}",
             minutes=5,
             severity=severity,

@@ -4,7 +4,7 @@ import pytest
 
 from consul_cluster.trust.authority import printed_validity
 from consul_cluster.trust.subject import generations_in, organizational_unit, subject
-from tests.support.graph import development
+from tests.support.graph import declare, development
 
 
 @pytest.mark.parametrize(
@@ -52,3 +52,16 @@ def test_a_name_too_long_for_a_common_name_is_left_out() -> None:
     longest = f"{'a' * 56}.example"
     assert subject(longest, development()) == {"common_name": longest}
     assert subject(f"a{longest}", development()) == {}
+
+
+@pytest.mark.parametrize(
+    ("overdue_hours", "of_others"), [(720, 4380), (6000, 6000)], ids=["half of the validity", "an earlier alert"]
+)
+def test_every_certificate_is_renewed_in_its_second_half_or_when_overdue(overdue_hours: int, of_others: int) -> None:
+    ingress = {"ingress_enabled": True, "ingress_host": "a.example"}
+    recorder = declare(development(**ingress, certificate_renewal_hours=overdue_hours))
+    signed = {**recorder.of_kind("SelfSignedCert"), **recorder.of_kind("LocallySignedCert")}
+    assert {name: certificate["earlyRenewalHours"] for name, certificate in signed.items()} == {
+        "consul-ca": 43800,
+        **dict.fromkeys(("consul-server", "consul-client", "consul-ui"), of_others),
+    }
