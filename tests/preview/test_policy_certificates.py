@@ -3,6 +3,8 @@
 import datetime
 import json
 
+import pytest
+
 from tests.support.own_ca import DAY, NOW, ca
 from tests.support.policies import alarm
 from tests.support.stack import WITHOUT_CLUSTER, Stack
@@ -36,3 +38,23 @@ def test_the_alarm_fails_30_days_before_a_certificate_expires(stack: Stack) -> N
     assert "A CA certificate expires at" in alarm_with(caCertificate=original["caCertificate"] + issuer)
     for missing in ("caCertificate", "serverCertificateExpiry"):
         assert "The expiry is unknown" in alarm_with(**{missing: None})
+
+
+@pytest.mark.parametrize("days", [183, 182], ids=["before the window", "in the window"])
+def test_expecting_no_changes_fails_once_a_renewal_is_due(stack: Stack, days: int) -> None:
+    """Renewal is due after half a year. The test changes the certificate's end in the state instead of waiting."""
+    stack.up(*WITHOUT_CLUSTER)
+    exported = json.loads(stack.pulumi("stack", "export").stdout)
+    (certificate,) = [
+        resource
+        for resource in exported["deployment"]["resources"]
+        if resource["urn"].endswith("locallySignedCert:LocallySignedCert::consul-server")
+    ]
+    certificate["outputs"]["validityEndTime"] = in_days(days)
+    file = stack.folder / "state.json"
+    file.write_text(json.dumps(exported))
+    stack.pulumi("stack", "import", "--file", str(file))
+
+    result = stack.pulumi("preview", "--refresh=false", "--expect-no-changes", *WITHOUT_CLUSTER, check=False)
+    assert (result.returncode != 0) == (days < 365 / 2), result.stdout + result.stderr
+    assert ("LocallySignedCert consul-server" in result.stdout) == (days < 365 / 2)
