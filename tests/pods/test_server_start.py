@@ -14,6 +14,7 @@ from consul_cluster.agents import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent, in_background
+from tests.support.image import run_in_image
 from tests.support.scripts import DECLARED, keyring_environment
 
 STAND_IN = "127.0.0.2"
@@ -75,3 +76,18 @@ def test_a_new_cluster_starts_on_old_data_only_when_its_keys_are_removed(tmp_pat
             assert json.loads(keyring.read_text()) == keys
             keyring.unlink()
         wait_for("the start", lambda: keyring.exists() and keyring.read_text() == DECLARED)
+
+
+def test_a_server_without_its_stand_in_exits_with_the_cause(tmp_path: Path) -> None:
+    # The stand-in cannot have its port, and nobody answers there.
+    with socket.socket() as taken:
+        taken.bind((STAND_IN, 0))
+        port = taken.getsockname()[1]
+        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": f"http://127.0.0.1:{port}", "FORMED_FILE": ""}
+        stand_in = {"CONSUL_STAND_IN_ADDR": f"{STAND_IN}:{port}", "CONSUL_STAND_IN_IP": STAND_IN}
+        command = shell(SCRIPTS / "start_server.sh", "-no-such-option")
+        code, said = run_in_image(tmp_path, command, pod | stand_in | keyring_environment(tmp_path))
+    # An update shows only the last line. The server's agent would have complained about its option.
+    last = said.splitlines()[-1]
+    assert (code, "its stand-in has failed" in last, "address already in use" in last) == (1, True, True), said
+    assert "no-such-option" not in said

@@ -5,6 +5,7 @@
 #   FORMED_FILE, VOTER_FILE  exist if the cluster was healthy once, and if this server has data
 #   KEYRING, AGENT_KEYRING  the gossip keys
 #   CONSUL_RESOLV_CONF  the file with the recursors, unless the configuration has them
+#   TMPDIR  where the log of the stand-in is
 #   $@  the agent's arguments
 set -u
 . library.sh
@@ -32,12 +33,17 @@ has_own_data() {
 
 # Run an empty agent until the server's own API answers: agents/README.md, The stand-in.
 start_stand_in() {
-    local ip="$CONSUL_STAND_IN_IP" port="${CONSUL_HTTP_ADDR##*:}" bind process
+    local ip="$CONSUL_STAND_IN_IP" port="${CONSUL_HTTP_ADDR##*:}" log="${TMPDIR:-/tmp}/stand-in.log" bind process
     case $POD_IP in *:*) bind=::1 ;; *) bind=$ip ;; esac
-    empty_agent "$ip" "$port" -node=stand-in -bind="$bind" -log-json &
+    empty_agent "$ip" "$port" -node=stand-in -bind="$bind" -log-json >"$log" 2>&1 &
     process=$!
+    # No time limit: on a slow machine, the startup probe decides.
     until listens "http://$ip:$port"; do
-        kill -0 "$process" 2>/dev/null || { echo "The server starts without its stand-in, and may drop intentions"; return; }
+        if ! kill -0 "$process" 2>/dev/null; then
+            wait "$process"
+            # One line, because an update shows only the last one.
+            fail "The server does not start, because its stand-in has failed (status $?): $(one_line "$(head -n 3 "$log")")"
+        fi
         sleep 0.05
     done
     { until listens "$CONSUL_HTTP_ADDR"; do sleep 0.1; done; kill "$process"; } &
