@@ -2,6 +2,7 @@
 
 import base64
 import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -158,9 +159,9 @@ def test_a_scheduled_snapshot_can_be_restored(
 def test_another_password_and_damaged_snapshots(scheduled: Stack, cluster: LocalKubernetes, backed_up: Consul) -> None:
     scheduled.configure(scheduled.settings | {"snapshotKey": 2})
     scheduled.up()
-    # The update has changed the password. Each new snapshot replaces the oldest.
+    # The update has changed the password. Of five snapshots, the first and the last two stay; at midnight, one more.
     run(backed_up, "consul-snapshot", "second")
-    assert "2 snapshots" in run(backed_up, "consul-snapshot", "third")
+    assert re.search("keep [34] snapshots", run(backed_up, "consul-snapshot", "third"))
     run(backed_up, "consul-snapshot-test", "with-another-password")
     stored(cluster, f"rm -r {DATA}/backups/consul/data")
     run(backed_up, "consul-snapshot-test", "damaged", succeeds=False)

@@ -1,13 +1,16 @@
 """The program that saves, tests and fetches snapshots, with restic and a real cluster."""
 
+import json
 import shutil
+from collections.abc import Callable
+from pathlib import Path
 
 import pytest
 
 from consul_cluster.addons.snapshots import SCRIPTS
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.loopback_cluster import loopback_cluster
-from tools import toolchain
+from tools import commands, toolchain
 
 
 @pytest.fixture(scope="module")
@@ -34,6 +37,7 @@ def run(cluster, tmp_path):
             "CREDENTIALS_DIR": str(tmp_path / "none"),
             "KEYS_DIR": str(tmp_path / "keys"),
             "TOOLS": str(toolchain.binary("restic").parent),
+            "RESTIC_HOST": "consul",
             "WORK": str(tmp_path / "work"),
             "KEPT": "1",
             "MAX_AGE_HOURS": "1",
@@ -59,10 +63,43 @@ def test_a_saved_snapshot_is_encrypted_and_can_be_restored(run, tmp_path):
     assert "is older than -1 h" in run("test", MAX_AGE_HOURS="-1")[1]
 
 
-def test_a_new_password_replaces_the_old_one_and_old_snapshots_go(run, tmp_path):
+def test_a_new_password_replaces_the_old_one(run, tmp_path):
     assert run("save")[0] == run("save", "12")[0] == 0
-    assert len([*(tmp_path / "repository/snapshots").iterdir()]) == 1
     assert run("fetch", "2")[0] == 0
     assert (tmp_path / "work/consul.snap").exists()
     code, said = run("fetch", "1")
     assert (code, "have another password" in said) == (1, True)
+
+
+def test_daily_and_weekly_snapshots_stay_and_those_before_upgrades(
+    run: Callable[..., tuple[int, str]], tmp_path: Path
+) -> None:
+    def restic(*arguments: str) -> str:
+        environment = {"RESTIC_REPOSITORY": str(tmp_path / "repository"), "RESTIC_PASSWORD": "password 1"}
+        return commands.run([toolchain.binary("restic"), "--no-cache", *arguments], env=environment, stdin="old").stdout
+
+    def stored() -> list[tuple[str, list[str]]]:
+        return [(saved["time"][:10], saved.get("tags", [])) for saved in json.loads(restic("snapshots", "--json"))]
+
+    def update(image: str) -> None:
+        # The limit ends the Job before it starts its temporary server.
+        assert "is older than" in run("both", IMAGE=image, MAX_AGE_HOURS="-1")[1]
+
+    upgrades = [(f"2020-01-0{number}", [f"image=consul:{number}"]) for number in (1, 2, 3)]
+    sundays = [(f"2020-{day}", list[str]()) for day in ("01-26", "02-02", "02-09", "02-16", "02-23", "03-01", "03-08")]
+    week = [(f"2020-03-{day:02}", list[str]()) for day in range(9, 16)]
+    restic("init")
+    for day, tags in (*upgrades, *sundays, *week):
+        restic("backup", "--stdin", "--host=consul", f"--time={day} 12:00:00", *(f"--tag={tag}" for tag in tags))
+
+    # The new snapshot replaces the oldest of each kind.
+    update("consul:4")
+    *old, before_upgrade = stored()
+    assert old == [*upgrades[1:], *sundays[1:], *week[1:]]
+    assert before_upgrade[1] == ["image=consul:4"]
+
+    # An update with the same image is no upgrade, and the setting still keeps the latest snapshots.
+    update("consul:4")
+    assert run("save", KEPT="2")[0] == 0
+    assert [tags for _, tags in stored()[-3:]] == [["image=consul:4"], [], []]
+    assert stored()[-3] == before_upgrade

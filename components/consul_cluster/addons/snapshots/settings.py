@@ -82,7 +82,8 @@ class SnapshotSettings(CoreSettings):
     snapshots_kept: Annotated[
         PositiveCount,
         Setting(
-            purpose="How many snapshots are kept; older ones are deleted",
+            purpose="How many of the latest snapshots are kept, in addition to 7 daily ones, 8 weekly ones, and those "
+            "before the last 3 changes of image",
             allowed="a number from 1 to 1000000",
             change=Change("in place, from the next snapshot on"),
         ),

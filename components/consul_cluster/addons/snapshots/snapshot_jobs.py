@@ -94,7 +94,7 @@ def create_snapshot_job(
 
     So `pulumi up` fails if snapshots cannot be saved, or if another version of Consul cannot read the data.
     """
-    # No script reads $IMAGE. It makes the Job wait for `after`, without a dependency in the stack's state.
+    # $IMAGE also makes the Job wait for `after`, without a dependency in the stack's state.
     image = known_after(after, pulumi.Output.from_input(cluster.settings.image))
     environment = {**scripts.save_and_test.environment, "IMAGE": image}
     script = replace(scripts.save_and_test, environment=environment, minutes=_UPDATE_MINUTES)

@@ -2,7 +2,8 @@
 #   $1  `save` a snapshot; `test` the last one in a temporary server; `both`; or `fetch` the one with the ID $2 into $WORK
 #   RESTIC_REPOSITORY, CREDENTIALS_DIR, KEYS_DIR  where the snapshots are, the access to them, and their passwords
 #   TOOLS, WORK  the directory with restic, and an empty one
-#   KEPT  how many snapshots `save` keeps
+#   KEPT  how many of the latest snapshots are kept, besides the daily, weekly and tagged ones
+#   IMAGE  for `both`, the image of Consul that the update declares
 #   MAX_AGE_HOURS, TIMEOUT  how old the last snapshot may be in a test, and how long its server may take to lead
 set -u
 . library.sh
@@ -34,16 +35,28 @@ open_repository() {
         "or claim: each cluster needs its own."
 }
 
+# Print the tags of the last three changes of the image, the latest last.
+image_tags() {
+    local snapshots
+    snapshots=$(restic snapshots --no-lock --json) &&
+        pick "$snapshots" '[.[].tags[]? | select(startswith("image="))][-3:] | join(" ")'
+}
+
+# `save [TAG]`: only the first snapshot after a change of the tag gets it. In an upgrade, that one has the old servers' data.
 save() {
-    local attempt
+    local attempt tags tag="${1-}"
     # Another server than the leader may end the answer early (https://github.com/hashicorp/consul/issues/6893). consul then fails.
     for attempt in 1 2 3; do
         consul snapshot save consul.snap && break
         [ "$attempt" != 3 ] || exit 1
         sleep 5
     done
-    { open_repository || restic init; } && restic backup --retry-lock 5m consul.snap || exit 1
-    restic forget --retry-lock 5m --group-by host --keep-last "$KEPT" --prune
+    { open_repository || restic init; } && tags=$(image_tags) || exit 1
+    [ "$tag" != "${tags##* }" ] || tag=''
+    restic backup --retry-lock 5m ${tag:+--tag "$tag"} consul.snap && tags=$(image_tags) || exit 1
+    set -- --keep-last "$KEPT" --keep-daily 7 --keep-weekly 8
+    for tag in $tags; do set -- "$@" --keep-tag "$tag"; done
+    restic forget --retry-lock 5m --group-by host --prune "$@"
     case $? in 0) ;; 11) echo "The snapshots are locked. The next run deletes old ones." ;; *) exit 1 ;; esac
 }
 
@@ -77,7 +90,7 @@ main() {
     export PATH="$PATH:$TOOLS" AWS_SHARED_CREDENTIALS_FILE="$CREDENTIALS_DIR/credentials"
     [ ! -e "$CREDENTIALS_DIR/ca.pem" ] || export RESTIC_CACERT="$CREDENTIALS_DIR/ca.pem"
     cd "$WORK" || return
-    case $1 in save) save ;; test) test_last ;; both) save && test_last ;; fetch) fetch "$2" ;; esac
+    case $1 in save) save ;; test) test_last ;; both) save "image=$IMAGE" && test_last ;; fetch) fetch "$2" ;; esac
 }
 
 main "$@"
