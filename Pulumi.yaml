@@ -97,7 +97,7 @@ config:
     description: 'The validity of the agents'' certificates, in hours (default: 1 year)'
     default: 8760
   certificateRenewalHours:
-    description: 'How many hours before a certificate expires an update renews it (default: 30 days)'
+    description: 'How many hours before a certificate expires its renewal is overdue, and alerts fire (default: 30 days). An update renews it in these hours, and in the whole second half of its validity'
     default: 720
   serverDnsNames:
     description: Further names in the servers' certificate, such as those that external-dns publishes
@@ -398,7 +398,7 @@ config:
     description: The maximum age of the last tested snapshot, in hours. An alert fires later, and the test refuses older snapshots
     default: 48
   snapshotsKept:
-    description: How many snapshots are kept; older ones are deleted
+    description: How many of the latest snapshots are kept, in addition to 7 daily ones, 8 weekly ones, and those before the last 3 changes of image
     default: 30
   snapshotClaim:
     type: string
