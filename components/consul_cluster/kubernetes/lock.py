@@ -111,7 +111,7 @@ def create_lock(cluster: Cluster, *, closes: bool, opts: pulumi.ResourceOptions)
         return
 
     def after(*resources: pulumi.Resource) -> pulumi.ResourceOptions:
-        return pulumi.ResourceOptions(parent=opts.parent, depends_on=[*resources])
+        return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[*resources]))
 
     labels, spec = {"labels": naming.labels()}, _binding_spec(naming)
     binding = CustomResource(_policy_name(naming), _API, _BINDING, metadata=labels, spec=spec, opts=after(first))

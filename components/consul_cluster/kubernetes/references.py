@@ -66,8 +66,8 @@ def core_references(values: Values, namespace: str) -> Iterator[Reference]:
 def _ui_references(values: Values, namespace: str) -> Iterator[Reference]:
     if name := values.get("ingressTlsSecret"):
         yield Reference("ingressTlsSecret", "Secret", namespace, name, "the Ingress has no certificate")
-    if gateway := values.get("uiGateway"):
-        place, name, *_ = gateway.split("/")
+    if ui_gateway := values.get("uiGateway"):
+        place, name, *_ = ui_gateway.split("/")
         yield Reference("uiGateway", "Gateway", place, name, "nothing routes to the web UI")
     if name := values.get("ingressNamespace"):
         effect = "the NetworkPolicies may keep the ingress controller from the web UI"

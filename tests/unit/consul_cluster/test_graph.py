@@ -116,6 +116,7 @@ def test_most_of_what_pods_mount_is_immutable_and_named_by_pulumi() -> None:
     mounted |= recorder.of_kind("ConfigMap")
     for read_at_start in ("consul-bootstrap", "consul-addresses", "consul-client-addresses", "consul-formed"):
         assert mounted.pop(read_at_start)["metadata"]["name"] == read_at_start
+    assert "data" not in mounted.pop("consul-lock")
     assert len(mounted) == 5
     for inputs in mounted.values():
         assert inputs["immutable"] is True
@@ -170,7 +171,12 @@ def test_adding_servers_restarts_none() -> None:
 def test_a_new_service_token_restarts_no_agent() -> None:
     before, after = declare(production()), declare(production(service_tokens=("web",)))
     # The Secret's new name would also change the Job, but these mocks do not generate new names.
-    assert changed(before, after) == {"ConsulCluster consul", "Secret consul-acl", "Stash consul"}
+    assert changed(before, after) == {
+        "ConsulCluster consul",
+        "ConfigMap consul-acl",
+        "Secret consul-acl",
+        "Stash consul",
+    }
 
 
 def test_keys_are_protected_while_they_are_in_use_before_and_after_an_update() -> None:
