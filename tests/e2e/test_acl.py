@@ -43,17 +43,19 @@ def test_a_token_that_was_made_by_hand_stays_and_lost_tokens_are_made_again(stac
     for token in tokens:
         if token["Description"] in lost:
             consul.consul("acl", "token", "delete", "-accessor-id", token["AccessorID"])
-    by_hand = "consul-cluster made by hand"
-    consul.consul("acl", "token", "create", f"-description={by_hand}", "-service-identity=web")
+    by_hand, undeclared = "made by hand", "consul-cluster of another state"
+    for description in (by_hand, undeclared):
+        consul.consul("acl", "token", "create", f"-description={description}", "-service-identity=web")
     try:
         assert "Consul lacks 7 of the " in consul_cluster(stack, "status", stack.name, check=False)
         # As docs/how-to/operations/rotate.md says.
         stack.up("--target-replace", "**Job::consul-acl")
         after = json.loads(consul.consul("acl", "token", "list", "-format=json"))
         assert lost | {by_hand} <= {token["Description"] for token in after}
+        assert undeclared not in {token["Description"] for token in after}
     finally:
         for token in json.loads(consul.consul("acl", "token", "list", "-format=json")):
-            if token["Description"] == by_hand:
+            if token["Description"] in (by_hand, undeclared):
                 consul.consul("acl", "token", "delete", "-accessor-id", token["AccessorID"])
     consul.wait_healthy()
     stack.preview("--expect-no-changes")
