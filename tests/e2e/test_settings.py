@@ -136,7 +136,11 @@ def _as_list(objects: list[Manifest]) -> str:
 
 
 def test_the_oldest_kubernetes_knows_every_field(manifests: list[Manifest]) -> None:
-    assert kubeconform(manifests, "kubernetes-oldest-schemas") == []
+    # The lock needs Kubernetes 1.30. A preview without a cluster shows it, and an update on an older one leaves it out.
+    lock = [each for each in manifests if each["kind"].startswith("ValidatingAdmissionPolicy")]
+    assert len(lock) == 2
+    assert kubeconform(lock) == []
+    assert kubeconform([each for each in manifests if each not in lock], "kubernetes-oldest-schemas") == []
 
 
 def test_nothing_is_deprecated(cluster: LocalKubernetes, manifests: list[Manifest]) -> None:
