@@ -91,7 +91,7 @@ def test_the_data_remains_until_its_volumes_are_deleted(prod: Stack, consul: Con
     assert all((folder(cluster, volume) / "raft").is_dir() for volume in kept.values())
 
     # The last step of docs/how-to/operations/teardown.md.
-    names = [each["metadata"]["name"] for each in consul.objects("persistentvolumes")]
+    names = [each["metadata"]["name"] for each in consul.objects("persistentvolumes") if each["spec"] in kept.values()]
     consul.kubectl("patch", "pv", *names, "--patch", '{"spec": {"persistentVolumeReclaimPolicy": "Delete"}}')
     wait_for("deleted volumes", lambda: not volumes(consul), 120)
     assert not [volume for volume in kept.values() if folder(cluster, volume).exists()]

@@ -53,6 +53,8 @@ def test_a_new_clone_needs_only_pulumi_up(cluster, tmp_path):
     clone.pulumi("config", "set", "ingressPort", str(cluster.https_port))
     assert f"The web UI: https://consul.localhost:{cluster.https_port}" in clone.pulumi("up", "--yes", "--skip-preview")
     clone.pulumi("destroy", "--yes", "--skip-preview")
+    # The earlier version in the next test creates the namespace itself.
+    consul.kubectl("delete", "namespace", consul.namespace)
 
 
 def test_a_stack_of_format_5_keeps_its_passphrase_and_its_volumes(cluster, tmp_path):
