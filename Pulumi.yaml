@@ -427,7 +427,7 @@ config:
       caCertificate: ''
       enabled: true
 # end
-  # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps in production.
+  # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps.
   kubernetes:upsertExistingObjects:
     value: true
   # Replace no object because of a new kubeconfig. The program itself refuses one for another Kubernetes cluster.

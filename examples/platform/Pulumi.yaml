@@ -8,6 +8,6 @@ runtime:
 options:
   refresh: always
 config:
-  # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps in production.
+  # Take over objects that exist: what an interrupted update has created, and what `pulumi destroy` keeps.
   kubernetes:upsertExistingObjects:
     value: true
