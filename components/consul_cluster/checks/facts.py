@@ -54,7 +54,7 @@ class Facts:
     objects: Sequence[Object] = ()
     """The StatefulSets, Jobs, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
     found: Found | None = None
-    """What the provider's Kubernetes has in the place of a cluster that has given it its keys, if this is known."""
+    """Whose cluster the provider's Kubernetes has; None if that is unknown, or if no update has deployed keys yet."""
     lock_obstacle: str | KubectlError = ""
     """Why Kubernetes would refuse the lock, or was not asked; empty if the cluster has a lock, or can get one."""
     previews: bool = False

@@ -1,7 +1,7 @@
 """Find out whether the provider's Kubernetes has the stack's cluster, or another cluster of the same name.
 
-A refresh in the wrong context removes objects from the state, and records those of the other cluster. So only two
-things count: names that Pulumi has generated, and the gossip key, whose fingerprint is in the record.
+A refresh in the wrong context removes objects from the state, and records those of the other cluster. So the check
+compares only the names that Pulumi has generated, and the gossip key, whose fingerprint is in the record.
 """
 
 import os

@@ -18,7 +18,7 @@ from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import generation_name
 
 DESCRIPTION_PREFIX = "consul-cluster "
-"""The beginning of the description of each token that the ACL Job creates. It deletes all others that have it."""
+"""The beginning of the description of each token that the ACL Job creates. It deletes undeclared ones with it."""
 
 LOGIN_DESCRIPTION = f"{DESCRIPTION_PREFIX}login"
 """The description of each auth method that the ACL Job creates."""

@@ -7,7 +7,7 @@ from consul_cluster.basics.identity import CLIENT, DAEMON_SET, SERVER
 from consul_cluster.kubernetes.cluster import Cluster
 
 # All pods may be unready together, for example while they wait for a server. Kubernetes would then evict none.
-_UNREADY_MAY_GO: PodDisruptionBudgetSpecArgsDict = {"unhealthy_pod_eviction_policy": "AlwaysAllow"}
+_EVICTS_UNREADY: PodDisruptionBudgetSpecArgsDict = {"unhealthy_pod_eviction_policy": "AlwaysAllow"}
 
 
 def create_disruption_budgets(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
@@ -17,7 +17,7 @@ def create_disruption_budgets(cluster: Cluster, opts: pulumi.ResourceOptions) ->
     budgets: list[tuple[str, str, PodDisruptionBudgetSpecArgsDict]] = [(naming.name, SERVER, {})]
     if cluster.settings.client_kind != DAEMON_SET:
         # A drain evicts no pod of a DaemonSet.
-        budgets.append((naming.clients, CLIENT, _UNREADY_MAY_GO))
+        budgets.append((naming.clients, CLIENT, _EVICTS_UNREADY))
     for name, component, policy in budgets:
         PodDisruptionBudget(
             name,
@@ -35,7 +35,7 @@ def create_workload_budget(name: str, cluster: Cluster, opts: pulumi.ResourceOpt
         spec={
             "max_unavailable": 1,
             "selector": {"match_labels": cluster.naming.workload_labels(name)},
-            **_UNREADY_MAY_GO,
+            **_EVICTS_UNREADY,
         },
         opts=opts,
     )

@@ -1,4 +1,4 @@
-"""Correct what the stack's state says about ACL tokens with what the last ACL Job was told. Pure."""
+"""Correct what the stack's state says about ACL tokens with the ConfigMap of the last ACL Job. Pure."""
 
 from collections.abc import Sequence
 
