@@ -18,6 +18,7 @@ from tests.support.image import run_in_image
 from tests.support.scripts import DECLARED, keyring_environment
 
 STAND_IN = "127.0.0.2"
+NEW = {"FORMED_FILE": "", "VOTER_FILE": ""}
 DENIAL = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Name": "web", "Action": "deny"}]}
 
 
@@ -46,7 +47,7 @@ def test_a_server_that_applies_its_log_early_keeps_the_intentions(tmp_path: Path
         # With this file, the server applies its whole log before its API listens.
         (data / "raft" / "peers.json").write_text(json.dumps([{"id": server["ID"], "address": server["Address"]}]))
         url, port = agent.environment["CONSUL_HTTP_ADDR"], agent.api.base_url.port
-        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": url, "FORMED_FILE": "", "PATH": agent.environment["PATH"]}
+        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": url, "PATH": agent.environment["PATH"], **NEW}
         stand_in = {"CONSUL_STAND_IN_ADDR": f"{STAND_IN}:{port}", "CONSUL_STAND_IN_IP": STAND_IN}
         environment = pod | stand_in | keyring_environment(tmp_path)
         with in_background(shell(SCRIPTS / "start_server.sh", *agent.process.args[2:]), env=environment):
@@ -83,7 +84,7 @@ def test_a_server_without_its_stand_in_exits_with_the_cause(tmp_path: Path) -> N
     with socket.socket() as taken:
         taken.bind((STAND_IN, 0))
         port = taken.getsockname()[1]
-        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": f"http://127.0.0.1:{port}", "FORMED_FILE": ""}
+        pod = {"POD_IP": "127.0.0.1", "CONSUL_HTTP_ADDR": f"http://127.0.0.1:{port}", **NEW}
         stand_in = {"CONSUL_STAND_IN_ADDR": f"{STAND_IN}:{port}", "CONSUL_STAND_IN_IP": STAND_IN}
         command = shell(SCRIPTS / "start_server.sh", "-no-such-option")
         code, said = run_in_image(tmp_path, command, pod | stand_in | keyring_environment(tmp_path))
