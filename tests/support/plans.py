@@ -32,11 +32,11 @@ def facts_of(settings, state=None, **more):
     return Facts(Naming("consul", settings.namespace), state or {}, update, contribution, datetime.now(UTC), **more)
 
 
-def observed_plan(settings, state):
-    """Return the plan for the stack's own Kubernetes, from the answers of the `kubectl` on the PATH."""
+def observed_plan(settings, state, found=Found.OWN):
+    """Return the plan from the answers of the `kubectl` on the PATH. Kubernetes has `found` in the cluster's place."""
 
     async def plan():
-        own = {"read_state": lambda: state, "require_engine": lambda: None, "locate": lambda *_: Found.OWN}
+        own = {"read_state": lambda: state, "require_engine": lambda: None, "locate": lambda *_: found}
         with patch.multiple(facts_module, **own):
             return decide(settings, observe("consul", settings, pulumi.ResourceOptions(), AddOns().contribute))
 

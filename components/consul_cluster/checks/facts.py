@@ -84,7 +84,8 @@ def observe(
     lock = None if LOCK_TYPE in update.types else Question("permission for the lock", lock_obstacle, (naming,))
     answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
-    has_keys = update.healthy or update.filled_secrets
+    # Another namespace has its own refusal.
+    has_keys = update.filled_secrets or (update.healthy and update.last.values["namespace"] == naming.namespace)
     return Facts(
         naming,
         state,

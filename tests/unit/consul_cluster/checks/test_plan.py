@@ -13,7 +13,7 @@ from consul_cluster.checks.plan import decide
 from consul_cluster.contribution import Question
 from tests.support.graph import development, in_state, production
 from tests.support.live_objects import addresses, claim, servers, service, volume
-from tests.support.plans import facts_of, healthy_state
+from tests.support.plans import facts_of, healthy_state, observed_plan
 
 seeded = settings(derandomize=True, database=None, deadline=None, max_examples=60)
 STATE = healthy_state(development())
@@ -75,6 +75,12 @@ def test_another_kubernetes_is_refused_whatever_the_settings_say(claims, change,
     declared = development(**change, allow_degraded=degraded)
     assert "This Kubernetes has none of the objects" in outcome(declared, objects=live(claims), found=Found.NOTHING)
     assert "does not belong to this stack" in outcome(declared, objects=live(claims), found=Found.OTHER)
+
+
+def test_another_namespace_is_not_taken_for_another_kubernetes(monkeypatch):
+    monkeypatch.setenv("PATH", "")
+    with pytest.raises(pulumi.RunError, match="namespace cannot change"):
+        observed_plan(development(namespace="other"), STATE, Found.NOTHING)
 
 
 def test_a_cluster_that_was_never_healthy_may_move_but_not_onto_another_one():
