@@ -38,6 +38,8 @@ def servers_in_state(
     (servers,) = [item for item in changed["deployment"]["resources"] if item["urn"].endswith("StatefulSet::consul")]
     for properties in ("inputs", "outputs"):
         change(servers[properties]["spec"])
+        replicas = str(int(servers[properties]["spec"]["replicas"]))
+        servers[properties]["metadata"]["annotations"]["consul-cluster/replicas"] = replicas
     monkeypatch.setitem(stack.environment, "KUBECONFIG", "/nonexistent/kubeconfig")
     file, original = folder / "changed.json", folder / "original.json"
     file.write_text(json.dumps(changed))

@@ -27,7 +27,7 @@ from consul_cluster.agents.pod_template import (
     pod_template,
 )
 from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.basics.identity import CLIENT, DAEMON_SET, REVISION_ANNOTATION, SERVER
+from consul_cluster.basics.identity import CLIENT, DAEMON_SET, REPLICAS_ANNOTATION, REVISION_ANNOTATION, SERVER
 from consul_cluster.consul import agent_config
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import UNKNOWN
@@ -319,6 +319,8 @@ def is_ignored(settings: CoreSettings, live: StatefulSetSpec) -> bool:
 def _metadata(cluster: Cluster, component: str, declared: pulumi.Output[str]) -> ObjectMetaArgsDict:
     name = cluster.naming.name if component == SERVER else cluster.naming.clients
     annotations = {**PATCH_FORCE, **waivers(cluster.settings), REVISION_ANNOTATION: declared}
+    if component == SERVER:
+        annotations[REPLICAS_ANNOTATION] = str(cluster.settings.server_replicas)
     return {**cluster.metadata(name, component), "annotations": annotations}
 
 

@@ -53,6 +53,9 @@ def selector(labels: Mapping[str, str]) -> str:
 REVISION_ANNOTATION = f"{PROJECT}/revision"
 """The annotation of the agents' StatefulSets and DaemonSet with the hash of their declared spec."""
 
+REPLICAS_ANNOTATION = f"{PROJECT}/replicas"
+"""The annotation of the servers' StatefulSet with its declared replicas, which `kubectl scale` does not change."""
+
 MARK = {"managed-by": PROJECT}
 """The Meta of what the stack writes to Consul. The ACL Job changes and deletes only what has it."""
 

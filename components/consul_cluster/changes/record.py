@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, NamedTuple, Self, cast
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, STASH_TYPE, is_scaled_by_hand, objects_in, outputs_of
+from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, STASH_TYPE, objects_in, outputs_of
 from consul_cluster.engine.stack import State
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import CA_KEYS, CERTIFICATE_KEYS, KEY_SETTINGS, generations
@@ -154,12 +154,6 @@ class Record:
     def changes_keys(self) -> bool:
         """Return whether the last update has declared other keys than a health check has confirmed."""
         return self.mark is not None and Mark.read(self.values).generations != self.mark.generations
-
-    def servers_in(self, stateful_set: Mapping[str, Any]) -> int:
-        """Return how many of a StatefulSet's replicas are servers. Those that somebody has added cannot start."""
-        replicas = int(stateful_set.get("spec", {}).get("replicas", 0))
-        recorded = int(self.values.get("serverReplicas", replicas))
-        return min(replicas, recorded) if is_scaled_by_hand(stateful_set) else replicas
 
     def needs_new_servers(self, settings: CoreSettings) -> bool:
         """Return whether servers that wait for their first leader have started with other settings than these."""

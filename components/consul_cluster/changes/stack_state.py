@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.basics.identity import COMPONENT_TYPE, REPLICAS_ANNOTATION
 from consul_cluster.engine.stack import State
 
 STASH_TYPE = "pulumi:index:Stash"
@@ -61,8 +61,12 @@ def children(state: State, kind: str) -> list[dict[str, Any]]:
     return [outputs for outputs in found if "uid" in outputs.get("metadata", ())]
 
 
-def is_scaled_by_hand(stateful_set: Mapping[str, Any]) -> bool:
-    """Return whether somebody has taken the field `replicas` from Pulumi, as `kubectl scale` does."""
-    entries = stateful_set.get("metadata", {}).get("managedFields", ())
-    own = (each.get("fieldsV1", {}) for each in entries if each["manager"].startswith("pulumi"))
-    return bool(entries) and not any("f:replicas" in fields.get("f:spec", {}) for fields in own)
+def declared_replicas(stateful_set: Mapping[str, Any]) -> int:
+    """Return the replicas that Pulumi has last given to the servers' StatefulSet, or else the present ones."""
+    replicas = stateful_set.get("spec", {}).get("replicas", 0)
+    return int(stateful_set.get("metadata", {}).get("annotations", {}).get(REPLICAS_ANNOTATION, replicas))
+
+
+def servers_in(stateful_set: Mapping[str, Any]) -> int:
+    """Return how many of its replicas are servers. Those that somebody has added have no address, and cannot start."""
+    return min(int(stateful_set.get("spec", {}).get("replicas", 0)), declared_replicas(stateful_set))

@@ -18,7 +18,14 @@ from consul_cluster.changes.record import (
     server_settings,
 )
 from consul_cluster.changes.refusals import Running, refusals
-from consul_cluster.changes.stack_state import SECRET_TYPE, advertised, objects_in, outputs_of, qualified_type
+from consul_cluster.changes.stack_state import (
+    SECRET_TYPE,
+    advertised,
+    objects_in,
+    outputs_of,
+    qualified_type,
+    servers_in,
+)
 from consul_cluster.engine.stack import State
 from consul_cluster.settings import PROJECT, CoreSettings, quantity
 from consul_cluster.settings.generations import TOKEN_SETTINGS
@@ -163,7 +170,7 @@ def update_of(
         # moved back.
         load_balanced=advertised(state, naming.load_balanced_addresses, namespace),
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
-        running_servers=last.servers_in(stateful_set),
+        running_servers=servers_in(stateful_set),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
         has_namespace=has_namespace,
         filled_secrets=any(any(objects_in(state, f"{SECRET_TYPE}Patch", each, namespace)) for each in secrets),

@@ -122,7 +122,7 @@ def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[
 
 def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:
     kinds = "statefulsets,jobs,services,configmaps,persistentvolumeclaims"
-    objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}), "--show-managed-fields")
+    objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}))
     if servers := by_name(objects, "StatefulSet").get(naming.name):
         objects += read_members(kubectl, servers)
     # A user of one namespace may not read volumes. If the servers restart, their guard says so.

@@ -13,7 +13,7 @@ from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
 from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked, scaled_by_hand
 from consul_cluster.changes.record import CA_KEY, Accessors
-from consul_cluster.changes.stack_state import is_scaled_by_hand, last_outputs
+from consul_cluster.changes.stack_state import declared_replicas, last_outputs
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
 from consul_cluster.checks.location import Found
@@ -152,11 +152,11 @@ def _check_live_objects(settings: CoreSettings, update: Update, moves: Sequence[
     must_be_complete = restarts and not settings.allow_degraded
     if found and must_be_complete:
         raise pulumi.RunError("\n".join(blocked(found)))
-    if servers and is_scaled_by_hand(servers):
-        replicas, declared = servers["spec"]["replicas"], int(update.last.values["serverReplicas"])
-        if replicas < declared and must_be_complete:
-            raise pulumi.RunError(scaled_by_hand(naming, replicas, declared))
-        found += [scaled_by_hand(naming, replicas, declared)] if replicas != declared else []
+    replicas, declared = (servers["spec"]["replicas"], declared_replicas(servers)) if servers else (0, 0)
+    if replicas < declared and must_be_complete:
+        raise pulumi.RunError(scaled_by_hand(naming, replicas, declared))
+    if replicas != declared:
+        found.append(scaled_by_hand(naming, replicas, declared))
     return [*found, *described_moves(moves)]
 
 

@@ -15,6 +15,7 @@ from consul_cluster.basics.kubectl import KubectlError, Object
 from consul_cluster.changes.guard import RefusedError, raise_all
 from consul_cluster.changes.live_refusals import FOREIGN_ROLLOUT, LEFT_OUT, blocked, deleted, released, unchecked
 from consul_cluster.changes.refusals import Running, refusals
+from consul_cluster.changes.stack_state import servers_in
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.checks.plan import Plan
 from consul_cluster.engine.hooks import hooked, resource_hook
@@ -113,8 +114,7 @@ class ServersGuard:
         """Compare the old servers with the new ones. Only the engine has both after the refresh and the transforms."""
         old, new, live = [await _object(each) for each in (args.old_inputs, args.new_inputs, args.old_outputs)]
         fields = [*changed_fields(old["spec"]["template"], new["spec"]["template"], "spec.template")]
-        running = {"serverReplicas": self._plan.update.last.servers_in({**old, "metadata": live["metadata"]})}
-        wanted = {"serverReplicas": new["spec"]["replicas"]}
+        running, wanted = ({"serverReplicas": servers_in(each)} for each in (old, new))
         raise_all(refusals(running, wanted, Running(restarts=bool(fields))))
         if fields and _revision(old) == _revision(new):
             pulumi.warn(

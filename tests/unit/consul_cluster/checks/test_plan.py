@@ -111,7 +111,7 @@ def test_production_announces_which_volumes_it_keeps_from_being_deleted_with_the
 def test_servers_that_somebody_has_scaled_are_named_and_scaled_back(replicas, change):
     scaled = servers()
     scaled["spec"]["replicas"] = replicas
-    scaled["metadata"]["managedFields"] = [{"manager": "pulumi-kubernetes-1", "fieldsV1": {"f:spec": {}}}]
+    scaled["metadata"]["annotations"] = {"consul-cluster/replicas": "3"}
     state = healthy_state(development(), **in_state("kubernetes:apps/v1:StatefulSet", "consul", scaled))
     declared = development(**change)
     decided = outcome(declared, state, objects=[scaled])
