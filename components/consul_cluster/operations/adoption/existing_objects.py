@@ -77,10 +77,12 @@ def _manager(metadata: Mapping[str, Any], inputs: Mapping[str, Any], *, is_patch
     """Return the field manager of the lost state: only it can remove fields.
 
     Pulumi's objects have labels and its patches have none, which tells their managers apart. Several stacks may patch
-    a ConfigMap, each with its own keys.
+    a ConfigMap or a namespace, each with its own keys or annotations.
     https://kubernetes.io/docs/reference/using-api/server-side-apply/#managers
     """
+    is_lock = is_patch and inputs["kind"] == "Namespace"
     keys = {f"f:{key}" for key in inputs["data"]} if is_patch and inputs["kind"] == "ConfigMap" else set[str]()
+    annotations = {f"f:{key}" for key in inputs["metadata"]["annotations"]} if is_lock else set[str]()
     managers = [
         entry["manager"]
         for entry in metadata["managedFields"]
@@ -88,5 +90,6 @@ def _manager(metadata: Mapping[str, Any], inputs: Mapping[str, Any], *, is_patch
         and entry["manager"].startswith("pulumi-kubernetes")
         and ("f:labels" in entry["fieldsV1"].get("f:metadata", {})) != is_patch
         and keys <= entry["fieldsV1"].get("f:data", {}).keys()
+        and annotations <= entry["fieldsV1"].get("f:metadata", {}).get("f:annotations", {}).keys()
     ]
     return managers[-1] if managers else "pulumi-kubernetes"

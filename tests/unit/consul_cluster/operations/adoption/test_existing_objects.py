@@ -56,6 +56,18 @@ def test_a_patch_of_a_shared_config_map_gets_the_manager_of_its_key() -> None:
     assert adopted["outputs"]["__fieldManager"] == "pulumi-kubernetes-own"
 
 
+def test_the_lock_in_a_shared_namespace_gets_the_manager_of_its_annotation() -> None:
+    patch, shared = resource("NamespacePatch", "shared"), found("Namespace", "shared")
+    patch["inputs"]["metadata"]["annotations"] = {"own": ""}
+    fields = {name: {"f:metadata": {"f:annotations": {f"f:{name}": {}}}} for name in ("own", "other")}
+    shared["metadata"]["managedFields"] = [
+        {"manager": f"pulumi-kubernetes-{name}", "operation": "Apply", "fieldsV1": owned}
+        for name, owned in fields.items()
+    ]
+    (adopted,) = existing([patch], [shared], [])
+    assert adopted["outputs"]["__fieldManager"] == "pulumi-kubernetes-own"
+
+
 def test_a_generated_name_is_that_of_the_object_with_the_same_data_or_of_the_newest() -> None:
     objects = [
         found("ConfigMap", "consul-0000000a", 1, data={"a": "1"}),
