@@ -23,6 +23,9 @@ config:
   createNamespace:
     description: Whether the stack creates the namespace. If false, it must exist, and may contain other objects; the stack then creates no namespace for an add-on either
     default: true
+  lockEnabled:
+    description: Whether Kubernetes refuses the destroy of another stack, and in production the deletion of the data. Turn it off if somebody who updates the stack may not manage admission policies
+    default: true
   datacenter:
     type: string
     description: The name of the Consul datacenter

@@ -14,14 +14,15 @@ from consul_cluster.checks import facts as facts_module
 from consul_cluster.checks.facts import Facts, observe
 from consul_cluster.checks.location import Found
 from consul_cluster.checks.plan import decide
+from consul_cluster.kubernetes.lock import LOCK_TYPE
 from tests.support.add_ons import added
-from tests.support.graph import stash
+from tests.support.graph import in_state, stash
 
 
 def healthy_state(settings, **more):
     """Return the outputs in the state of a cluster with these settings, by URN."""
     state = stash("consul", update_of("consul", settings, {}).record)
-    state |= stash("consul-healthy", {"image": settings.image}) | more
+    state |= stash("consul-healthy", {"image": settings.image}) | in_state(LOCK_TYPE, "consul-lock", {}) | more
     return {urn: resource["outputs"] for urn, resource in state.items()}
 
 

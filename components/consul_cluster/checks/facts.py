@@ -56,7 +56,7 @@ class Facts:
     found: Found | None = None
     """Whose cluster the provider's Kubernetes has; None if that is unknown, or if no update has deployed keys yet."""
     lock_obstacle: str | KubectlError = ""
-    """Why Kubernetes would refuse the lock, or was not asked; empty if the cluster has a lock, or can get one."""
+    """Why Kubernetes would refuse the lock, or was not asked; empty if it would not, or if none is to be added."""
     previews: bool = False
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
@@ -81,7 +81,8 @@ def observe(
     )
     of_add_ons = (question for inquiry in added.inquiries for question in inquiry.questions)
     own = Question("the cluster's volumes and addresses", _objects, (naming,)) if update.healthy else None
-    lock = None if LOCK_TYPE in update.types else Question("permission for the lock", lock_obstacle, (naming,))
+    needs_lock = settings.lock_enabled and LOCK_TYPE not in update.types
+    lock = Question("permission for the lock", lock_obstacle, (naming,)) if needs_lock else None
     answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     # Another namespace has its own refusal.

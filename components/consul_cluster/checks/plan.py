@@ -21,7 +21,7 @@ from consul_cluster.consul.merged_config import initial_ca_options, refused_conf
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
-from consul_cluster.kubernetes.lock import unlocked
+from consul_cluster.kubernetes.lock import LOCK_TYPE, NEW_LOCK, unlocked
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, without_local_ingress
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live.accessors import known_accessors
@@ -89,6 +89,8 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
         *(each for each in judged if isinstance(each, str)),
     ]
     notes = [*_notes(declared, settings, facts), *(() if settings.production else unprotected)]
+    if locks and LOCK_TYPE not in update.types and (update.healthy or not settings.create_namespace):
+        notes.append(NEW_LOCK)
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
     accessors = known_accessors(naming, update.last.accessors, facts.objects)
@@ -100,6 +102,8 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
 def _lock(settings: CoreSettings, facts: Facts) -> tuple[bool, list[str]]:
     """Return whether the update locks the cluster, and a message if it cannot."""
     obstacle = facts.lock_obstacle
+    if not settings.lock_enabled:
+        return False, []
     if isinstance(obstacle, KubectlError) and (facts.previews or not facts.connected):
         # The update will ask. Without a cluster, a preview shows what a new stack usually gets.
         return facts.update.creates and not facts.connected, []

@@ -22,6 +22,14 @@ _API = "admissionregistration.k8s.io/v1"
 _POLICY = "ValidatingAdmissionPolicy"
 _BINDING = f"{_POLICY}Binding"
 
+_PERMISSIONS = f"permission to manage a {_POLICY} and its binding, and to patch the namespace"
+
+NEW_LOCK = (
+    f"This update locks the cluster. Whoever updates it later needs {_PERMISSIONS}. If they cannot get it, set "
+    "lockEnabled to false"
+)
+"""The note for a stack that somebody with fewer permissions may update."""
+
 _KINDS = {"": ["configmaps", "namespaces", "persistentvolumeclaims", "secrets"], "apps": ["daemonsets", "statefulsets"]}
 
 
@@ -35,7 +43,9 @@ def lock_obstacle(naming: Naming, kubectl: Kubectl) -> str:
         kubectl.run("create", "--dry-run=server", "--validate=false", "--filename=-", stdin=manifest)
         kubectl.run("auth", "can-i", "patch", f"namespaces/{naming.namespace}", "--namespace", naming.namespace)
     except KubectlError as error:
-        return f"you may not patch the namespace {naming.namespace}" if error.output.startswith("no") else str(error)
+        # Without the user's name: a preview must match one that was approved with other credentials.
+        forbidden = "(Forbidden)" in error.errors or error.output.startswith("no")
+        return "Kubernetes forbids it" if forbidden else str(error)
     return ""
 
 
@@ -46,7 +56,7 @@ def unlocked(settings: CoreSettings, reason: str) -> str:
     )
     return (
         f"The cluster has no lock, so {deleters} would delete its servers and their claims. The lock needs Kubernetes "
-        f"1.30, kubectl, and permission to create a {_POLICY} and its binding. The reason: {reason}"
+        f"1.30, kubectl, and {_PERMISSIONS}. The reason: {reason}"
     )
 
 

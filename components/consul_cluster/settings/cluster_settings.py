@@ -62,6 +62,15 @@ class ClusterSettings(Topic):
             change=refused("the stack would give up its own namespace, or take over one that it did not create"),
         ),
     ] = True
+    lock_enabled: Annotated[
+        bool,
+        Setting(
+            purpose="Whether Kubernetes refuses the destroy of another stack, and in production the deletion of the "
+            "data. Turn it off if somebody who updates the stack may not manage admission policies",
+            allowed="true or false",
+            change=Change("in place; to `false` in production: first run `pulumi state unprotect` for the lock"),
+        ),
+    ] = True
     datacenter: Annotated[
         Label,
         Setting(

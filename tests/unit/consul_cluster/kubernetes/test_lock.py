@@ -28,11 +28,18 @@ def test_an_update_without_a_lock_says_what_is_unprotected(obstacle):
     assert [plan.locks for plan in plans] == [False, False]
     assert plans[0].warnings[0] == (
         "The cluster has no lock, so pulumi destroy of another stack in this context, or kubectl delete namespace, "
-        "would delete its servers and their claims. The lock needs Kubernetes 1.30, kubectl, and permission to create "
-        "a ValidatingAdmissionPolicy and its binding. The reason: forbidden"
+        "would delete its servers and their claims. The lock needs Kubernetes 1.30, kubectl, and permission to manage "
+        "a ValidatingAdmissionPolicy and its binding, and to patch the namespace. The reason: forbidden"
     )
     assert plans[1].warnings == []
     assert plans[1].notes[0].startswith("The cluster has no lock, so pulumi destroy of another stack in this context w")
+
+
+def test_a_stack_that_others_may_update_learns_how_to_do_without_the_lock():
+    shared = development(create_namespace=False)
+    assert "If they cannot get it, set lockEnabled to false" in decide(shared, facts_of(shared)).notes[0]
+    assert decide(development(), facts_of(development())).notes == []
+    assert LOCK & declare(development(lock_enabled=False)).inputs.keys() == {"ConfigMap consul-lock"}
 
 
 def test_a_preview_that_cannot_ask_promises_a_running_cluster_no_lock():
