@@ -104,7 +104,7 @@ def test_only_the_approved_change_passes(tmp_path: Path) -> None:
     again = previewed(stack, *arguments, "--approved", comment)
     assert again.returncode == 0, again.stdout[-3000:] + again.stderr
     stack.pulumi(*secret, "other-secret")
-    other = previewed(stack, *arguments, "--approved", comment)
+    other = previewed(stack, *arguments, "--approved", comment, "--comment", comment)
     assert other.returncode == 1
     assert "\n+Fingerprint of all changes: " in other.stdout
     assert "other-secret" not in other.stdout

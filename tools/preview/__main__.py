@@ -26,18 +26,22 @@ _WITHOUT_CLUSTER = {"KUBECONFIG": os.devnull, "KUBERNETES_SERVICE_HOST": "", "PU
 def preview(
     stack: str,
     comment: Annotated[Path | None, typer.Option(help="Write the summary as Markdown to this file.")] = None,
-    approved: Annotated[Path | None, typer.Option(help="Fail if the preview differs from this Markdown.")] = None,
+    approved: Annotated[
+        Path | None, typer.Option(exists=True, help="Fail if the preview differs from this file.")
+    ] = None,
     refresh: Annotated[bool, typer.Option("--refresh", help="Read the objects from Kubernetes first.")] = False,
     project: Annotated[Path, typer.Option(help="The folder of Pulumi.yaml.")] = PROJECT_DIR,
 ) -> None:
     """Preview STACK: check its settings and all policies, and summarize the changes."""
+    # The comment may be the same file.
+    expected = approved.read_text() if approved else None
     with errors_presented(), _errors_in(comment, stack), target(stack, project) as found:
         seen, failed = _run(found, project, refresh=refresh)
     print(formatting.text(stack, seen, found.note, failed=failed), end="")
     markdown = formatting.markdown(stack, seen, found.note, failed=failed)
     if comment:
         comment.write_text(markdown)
-    if approved and (changed := formatting.deviations(approved.read_text(), markdown)):
+    if expected is not None and (changed := formatting.deviations(expected, markdown)):
         print("\nThis preview differs from the approved one, so approve a new one:", *changed, sep="\n")
         failed = True
     if failed:
