@@ -25,7 +25,7 @@ _BINDING = f"{_POLICY}Binding"
 _PERMISSIONS = f"permission to manage a {_POLICY} and its binding, and to patch the namespace"
 
 NEW_LOCK = (
-    f"This update locks the cluster. Whoever updates it later needs {_PERMISSIONS}. If they cannot get it, set "
+    f"The cluster gets a lock, so whoever runs Pulumi later needs {_PERMISSIONS}. If they cannot get it, set "
     "lockEnabled to false"
 )
 """The note for a stack that somebody with fewer permissions may update."""
