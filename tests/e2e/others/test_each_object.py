@@ -16,7 +16,7 @@ from tests.support.stack import Stack
 SETTINGS = E2E_DEVELOPMENT | {"namespace": "objects", "storageNodes": ["node-1"], "serverReplicas": 1}
 SETTINGS |= {"clientReplicas": 1, "clientNamespaces": []}
 
-# test_servers.py deletes a claim and a volume, and test_namespaces.py the namespace.
+# test_servers.py deletes a claim, and test_namespaces.py the namespace.
 WITH_DATA = ("Namespace", "PersistentVolume", "PersistentVolumeClaim")
 
 OTHER_NAME = {"app.kubernetes.io/name": "other"}

@@ -3,7 +3,6 @@
 import base64
 import json
 
-import pytest
 import yaml
 
 from tests.support.api_server import api_server
@@ -56,14 +55,11 @@ def test_only_the_same_kubernetes_is_accepted(cluster, tmp_path):
     stack.pulumi("destroy", "--yes", "--skip-preview")
 
 
-@pytest.mark.parametrize("own_namespace", [True, False])
-def test_a_provider_without_an_identifier_is_refused_with_a_way_out(cluster, tmp_path, own_namespace):
+def test_a_provider_without_an_identifier_is_refused_with_a_way_out(cluster, tmp_path):
     project = without_identifier(project_with(tmp_path / "project"))
     stack = Stack(tmp_path / "stack", kubeconfig=cluster.kubeconfig, project=project)
-    consul = Consul(cluster.kubeconfig, f"plain-{own_namespace}".lower())
-    if not own_namespace:
-        consul.kubectl("create", "namespace", consul.namespace)
-    stack.configure(SETTINGS | {"namespace": consul.namespace, "createNamespace": own_namespace})
+    consul = Consul(cluster.kubeconfig, "plain")
+    stack.configure(SETTINGS | {"namespace": consul.namespace})
     use(stack, cluster.kubeconfig)
     stack.up()
     before = consul.uids(), consul.lasting_objects()

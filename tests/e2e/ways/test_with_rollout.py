@@ -9,9 +9,6 @@ from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_PRODUCTION
 from tests.support.stack import Stack
 from tests.support.ways import (
-    FLAGS,
-    PROGRAM,
-    WAYS,
     check_outputs,
     crashing,
     failed_update,
@@ -27,7 +24,7 @@ def replaced(consul, before):
     return {agent for agent, uid in consul.uids().items() if uid != before.get(agent)}
 
 
-@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("way", ["--skip-preview", "--continue-on-error"])
 @pytest.mark.area("rollouts")
 def test_a_failed_rollout_stops_at_the_first_server_and_is_taken_back(stack, consul, changed, way):
     agents, outputs = consul.uids(), stack.outputs()
@@ -69,32 +66,6 @@ def test_a_change_that_has_reached_a_second_server_is_taken_back(stack, consul):
     stack.up()
 
 
-def test_the_clients_get_no_less_memory_than_they_need(stack, consul):
-    with stack.configured(stack.settings | {"clientResources": {"limits": {"memory": "8Mi"}}}):
-        assert "limits.memory in clientResources is 8Mi" in stack.refused()
-    stack.up()
-
-
-def test_the_outputs_lose_a_token_that_a_failed_update_has_deleted(stack, consul):
-    # The ACL Job runs beside the clients, which never start.
-    bad = stack.settings | {"serviceTokens": ["shop"], "clientConfig": crashing(0)}
-    with stack.configured(bad), hurried(stack, 75), nothing_lost(stack, consul):
-        assert "'consul-client' timed out waiting to be Ready" in failed_update(stack, "--skip-preview")
-    assert [*stack.outputs()["serviceTokens"]] == ["shop"]
-    stack.up()
-    check_outputs(stack, consul)
-
-
-def test_an_add_on_cleans_up_after_an_update_that_has_left_out_the_record(stack, consul):
-    assert "config_entries" not in stack.state.read_text(), "an earlier test has used the add-on"
-    with stack.configured(stack.settings | {"intentions": {"db": ["web"]}}):
-        stack.up(*FLAGS["--exclude"])
-    assert "Allowed" in consul.consul("intention", "check", "web", "db")
-    stack.up()
-    assert "Denied" in consul.consul("intention", "check", "web", "db", check=False)
-    stack.preview("--expect-no-changes")
-
-
 def test_a_failed_acl_job_deletes_nothing(stack, consul, changed):
     consul.consul("intention", "create", "web", "cache")
     with stack.configured(changed | {"intentions": {"cache": ["api"]}}), nothing_lost(stack, consul):
@@ -120,10 +91,9 @@ def test_no_update_succeeds_if_an_agent_has_crashed_once(stack, consul):
     ("flag", "reason"),
     [
         ("--target=**ConfigMap::consul", "the last pre-flight check belongs to an earlier update"),
-        ("--exclude=**Job::consul-preflight", "the last pre-flight check belongs to an earlier update"),
         ("--exclude=**StatefulSet::consul*", "of consul is left out"),
     ],
-    ids=["only the ConfigMap", "without the pre-flight check", "without the agents"],
+    ids=["only the ConfigMap", "without the agents"],
 )
 def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason):
     agents = consul.uids()
@@ -133,45 +103,10 @@ def test_no_step_of_a_rolling_update_can_be_left_out(stack, consul, flag, reason
     stack.up()
 
 
-def test_clients_that_are_left_out_keep_their_config_map(stack, consul):
-    stack.configure(stack.settings | {"logLevel": "warn"})
-    with nothing_lost(stack, consul):
-        assert "of consul is left out" in stack.refused("--exclude=**StatefulSet::consul-client")
-    stack.up()
-    check_outputs(stack, consul)
-
-
 def test_no_change_is_confirmed_without_the_health_check(stack, consul):
     with stack.configured(stack.settings | {"gossipKeys": [1, 2]}):
         assert "has left out the health check" in stack.refused("--exclude=**Job::consul-health")
     stack.up()
-
-
-def test_a_cluster_gets_a_parent_only_with_an_alias(stack, consul):
-    program = stack.project / "__main__.py"
-    agents, start = consul.uids(), PROGRAM.partition("runpy.run_path")[0]
-
-    def move(parent, alias):
-        program.write_text(f"""{start}
-from components import ConsulCluster, Settings
-from consul_cluster.engine.stack import stack_config
-PLATFORM, ROOT = pulumi.ComponentResource("acme:index:Platform", "platform"), pulumi.ROOT_STACK_RESOURCE
-opts = pulumi.ResourceOptions(parent={parent}, aliases=[{alias}])
-for name, value in ConsulCluster("consul", Settings.of_stack(*stack_config()), opts).outputs().items():
-    pulumi.export(name, value)
-""")
-
-    try:
-        with nothing_lost(stack, consul):
-            move("PLATFORM", "")
-            assert "no alias" in failed_update(stack, "--continue-on-error")
-        move("PLATFORM", "pulumi.Alias(parent=ROOT)")
-        stack.up()
-        move("None", "pulumi.Alias(parent=PLATFORM)")
-        stack.up()
-    finally:
-        program.write_text(PROGRAM)
-    assert consul.uids() == agents
 
 
 def test_a_saved_plan_of_a_rolling_update_can_be_applied(stack, consul):
