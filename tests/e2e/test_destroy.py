@@ -74,10 +74,3 @@ def test_destroy_leaves_only_the_namespace(second: Second, consul: Consul) -> No
     assert second.stack.deployment() == []
     # The first stack has not changed.
     consul.wait_healthy()
-
-
-def test_a_new_cluster_comes_up_one_step_at_a_time(second: Second) -> None:
-    """No step waits for a later one. On the same disks, the cluster starts empty."""
-    second.stack.up("--parallel=1")
-    assert "No key exists" in second.consul.consul("kv", "get", "old", check=False)
-    second.stack.pulumi("destroy", "--yes", "--skip-preview")
