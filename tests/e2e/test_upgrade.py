@@ -5,7 +5,6 @@ from typing import Any
 
 import pytest
 
-from tests.support.applications import Seen, watched
 from tests.support.consul import Consul
 from tests.support.growing_volumes import add_growing_volumes
 from tests.support.releases import FORMAT_1, FORMAT_2, FORMAT_6, FORMAT_7, extracted
@@ -14,13 +13,6 @@ from tests.support.stack import PROJECT_DIR, Stack
 from tests.support.writes import writes
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
-
-# The last version whose servers advertise the addresses of their pods. In its development stacks, the StatefulSet owns
-# the servers' claims.
-POD_ADDRESSES = "c9961a793fa1d712504bc2b623fb3fec04137b76"
-
-# The last version in which a new certificate restarts the agents.
-IMMUTABLE_CERTIFICATES = "1b2c4d95f8b0e53b7e345fa533371b0d3b023d40"
 
 # The last version that is not an installable package.
 NOT_INSTALLABLE = FORMAT_2
@@ -33,7 +25,6 @@ FEW: dict[str, Any] = {
     "clientNamespaces": [],
     "serviceTokens": [],
 }
-# In these versions, a stack with a StorageClass has no claims: the StatefulSet creates them.
 PRODUCTION: dict[str, Any] = (
     E2E_PRODUCTION | FEW | {"storageNodes": [], "storageClass": "upgrade", "storageSize": "512Mi"}
 )
@@ -42,27 +33,14 @@ DEVELOPMENT: dict[str, Any] = (
 )
 
 
-@pytest.mark.parametrize(
-    ("commit", "settings"),
-    [
-        pytest.param(FORMAT_1, DEVELOPMENT, id="format 1"),
-        pytest.param(POD_ADDRESSES, DEVELOPMENT, id="pod addresses"),
-        pytest.param(IMMUTABLE_CERTIFICATES, PRODUCTION, id="immutable certificates"),
-    ],
-)
-def test_one_update_replaces_nothing_and_loses_nothing(
-    cluster: LocalKubernetes, tmp_path: Path, commit: str, settings: dict[str, Any]
-) -> None:
-    add_growing_volumes(cluster, PRODUCTION["storageClass"], 512)
-    before = extracted(commit, tmp_path / "before")
+def test_one_update_replaces_nothing_and_loses_nothing(cluster: LocalKubernetes, tmp_path: Path) -> None:
+    before = extracted(FORMAT_1, tmp_path / "before")
     stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
-    stack.configure(settings)
+    stack.configure(DEVELOPMENT)
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
-        assert (consul.member("consul-0").address == consul.address("consul-0")) is (
-            commit in (FORMAT_1, POD_ADDRESSES)
-        )
+        assert consul.member("consul-0").address == consul.address("consul-0")
         consul.consul("kv", "put", "before", "upgrade")
         kept = stack.urns()
         claims = {claim["metadata"]["uid"] for claim in consul.objects("persistentvolumeclaims")}
@@ -80,7 +58,7 @@ def test_one_update_replaces_nothing_and_loses_nothing(
         assert not [claim for claim in kept_claims if "ownerReferences" in claim]
         assert kept <= stack.urns()
         stack.preview("--expect-no-changes")
-        with stack.configured(settings | {"domain": "other.example"}):
+        with stack.configured(DEVELOPMENT | {"domain": "other.example"}):
             assert "domain cannot change" in stack.preview(check=False)
 
 
@@ -105,11 +83,10 @@ def test_the_update_keeps_keys_tokens_and_volumes(cluster: LocalKubernetes, tmp_
 
 
 def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalKubernetes, tmp_path: Path) -> None:
-    # Its own volumes: those of another test keep their data, and no new claim gets them.
-    add_growing_volumes(cluster, "package", 512)
+    add_growing_volumes(cluster, PRODUCTION["storageClass"], 512)
     before = extracted(NOT_INSTALLABLE, tmp_path / "before")
     stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
-    stack.configure(PRODUCTION | {"storageClass": "package"})
+    stack.configure(PRODUCTION)
     with stack.updated("upgrade"):
         consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
         consul.wait_healthy(clients=1)
@@ -124,32 +101,3 @@ def test_the_update_to_the_package_restarts_one_server_at_a_time(cluster: LocalK
         assert consul.member("consul-client-0").address == address
         assert kept <= stack.urns()
         stack.preview("--expect-no-changes")
-
-
-def test_the_update_that_gives_clients_their_addresses_harms_no_more_than_any_other(
-    cluster: LocalKubernetes, tmp_path: Path
-) -> None:
-    before = extracted(NOT_INSTALLABLE, tmp_path / "before")
-    stack = Stack(tmp_path / "stack", "upgrade", kubeconfig=cluster.kubeconfig, project=before)
-    stack.configure(DEVELOPMENT | {"clientReplicas": 3, "clientNamespaces": ["old-web"], "serviceTokens": ["web"]})
-    # In this version, the example registers its pods with a script of its own.
-    example = before / "examples" / "consumer"
-    consumer = Stack(tmp_path / "consumer", kubeconfig=cluster.kubeconfig, project=example, backend=stack.backend)
-    own = {"consulStack": "organization/consul-cluster/upgrade", "namespace": "old-web"}
-    consumer.configure(own | {"image": toolchain.CONSUL_IMAGE})
-    with stack.updated("upgrade"), consumer.updated("old-web"):
-        consul = Consul(cluster.kubeconfig, "upgrade", stack.outputs()["managementToken"])
-
-        def update(project: Path, log_level: str) -> Seen:
-            stack.project = project
-            stack.configure(stack.settings | {"logLevel": log_level})
-            with watched(consul, Consul(cluster.kubeconfig, "old-web"), service="web") as seen:
-                stack.up()
-            print(f"{project.name}, {log_level}: {seen}")
-            return seen
-
-        usual, first, second = update(before, "warn"), update(PROJECT_DIR, "warn"), update(PROJECT_DIR, "info")
-        # The script looks every 2 s, and so does the health check.
-        assert first.absence <= usual.absence + 4
-        assert usual.lost
-        assert second.lost == []

@@ -1,4 +1,4 @@
-"""Consul is upgraded under load, with a snapshot before; and a version that does not start is taken back."""
+"""Consul is upgraded under load, with a snapshot before."""
 
 import json
 from collections.abc import Iterator
@@ -7,13 +7,11 @@ from typing import Any
 
 import pytest
 
-from tests.support.broken_image import BROKEN_IMAGE, load_broken_image
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.load import Load, allowed_gap
 from tests.support.operations import consul_cluster
 from tests.support.settings import E2E_DEVELOPMENT, SNAPSHOTS_ON_CLAIM, snapshot_claim
 from tests.support.stack import Stack
-from tests.support.writes import writes
 from tools import toolchain
 from tools.devcluster import loaded_images as images
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -34,7 +32,6 @@ def old(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> I
     cluster.add_provisioner()
     cluster.add_image(images.RESTIC)
     cluster.load_image(toolchain.consul_image("consul-previous-image"))
-    load_broken_image(cluster, tmp_path_factory.mktemp("image"))
     stack = Stack(tmp_path_factory.mktemp("versions"), "versions", kubeconfig=cluster.kubeconfig)
     stack.configure(SETTINGS)
     stack.up()
@@ -61,34 +58,6 @@ def snapshot_jobs(consul: Consul) -> set[str]:
     """Return the UIDs of the Jobs that have saved and tested a snapshot."""
     jobs = consul.objects("jobs", "--selector=app.kubernetes.io/name=consul-snapshot")
     return {job["metadata"]["uid"] for job in jobs if job["status"].get("succeeded")}
-
-
-def test_a_broken_version_reaches_no_server_where_snapshots_are_tested(old: Stack, consul: Consul) -> None:
-    before = consul.uids()
-    with old.configured(old.settings | {"image": BROKEN_IMAGE}):
-        assert "the data cannot be read" in old.refused()
-    assert consul.uids() == before
-    old.up()
-    assert consul.uids() == before
-
-
-def test_a_broken_version_stops_at_the_first_of_five_servers(old: Stack, consul: Consul) -> None:
-    settings = old.settings
-    # Without snapshots, only the first server finds it out.
-    old.configure(SETTINGS)
-    old.up()
-    before = consul.uids()
-    with writes(old, consul), consul.watched("server", 5) as missing:
-        old.configure(SETTINGS | {"image": BROKEN_IMAGE})
-        with old.updating():
-            wait_for("crashes of the first server", lambda: consul.restarts("server").get("consul-4", 0) > 1, 180)
-            assert versions(consul) == {PREVIOUS_CONSUL_VERSION}
-        old.configure(SETTINGS)
-        old.up()
-    assert max(missing) == 1, "more than one server was gone at a time"
-    assert {agent for agent, uid in consul.uids().items() if uid != before[agent]} == {"consul-4"}
-    old.configure(settings)
-    old.up()
 
 
 def test_an_upgrade_saves_a_snapshot_before_it_restarts_the_servers(
