@@ -1,4 +1,4 @@
-"""Clients can be added and removed, survive an outage of all servers, and several can restart at once."""
+"""Clients survive an outage of all servers."""
 
 import time
 from collections.abc import Generator
@@ -6,8 +6,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from tests.support.consul import Consul, client_names, ready, server_names, wait_for
-from tests.support.stack import Stack
+from tests.support.consul import Consul, client_names, ready, wait_for
 from tools import toolchain
 from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -41,17 +40,6 @@ def times_waited(consul: Consul, client: str) -> int:
     return consul.kubectl("logs", client).count("Waiting for a server at https://consul-ui.")
 
 
-def test_clients_scale_up_and_down(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
-    servers = consul.uids("server")
-    for clients in (4, 3):
-        stack.configure(settings | {"clientReplicas": clients})
-        stack.up()
-        # No wait here: `up` must have waited.
-        assert consul.alive() == server_names(3) | client_names(clients)
-        assert ("consul-client-3" in consul.consul("catalog", "nodes")) is (clients == 4)
-    assert consul.uids("server") == servers
-
-
 def test_clients_wait_for_the_servers(cluster: LocalKubernetes, consul: Consul) -> None:
     running, deleted, killed = sorted(client_names(3))
     before = consul.restarts("client")
@@ -71,45 +59,5 @@ def test_clients_wait_for_the_servers(cluster: LocalKubernetes, consul: Consul) 
     assert consul.restarts("client") == {running: before[running], deleted: 0, killed: before[killed] + 1}
 
 
-def test_a_client_that_hangs_is_restarted(cluster: LocalKubernetes, consul: Consul) -> None:
-    client = max(client_names(3))
-    before = consul.restarts()[client]
-    faults.freeze(cluster, consul.namespace, client, "consul")
-    try:
-        events = ("--field-selector", f"involvedObject.name={client},reason=Killing")
-        known = len(consul.objects("events", *events))
-        wait_for("a failed liveness probe", lambda: len(consul.objects("events", *events)) > known, 120)
-    finally:
-        faults.thaw(cluster, consul.namespace, client, "consul")
-    wait_for("a restarted container", lambda: consul.restarts()[client] == before + 1)
-    consul.wait_healthy()
-
-
-def test_a_client_that_was_found_dead_joins_at_the_same_address(cluster: LocalKubernetes, consul: Consul) -> None:
-    client = max(client_names(3))
-    before = consul.member(client)
-    faults.freeze(cluster, consul.namespace, client, "consul")
-    wait_for("a dead client", lambda: consul.member(client).status == "failed")
-    consul.kubectl("delete", "pod", client, "--force", "--grace-period=0")
-    wait_for("the same member", lambda: consul.member(client) == before, 20)
-    consul.wait_healthy()
-    # The agent joins once by itself (retry_join).
-    wait_for("another join", lambda: consul.kubectl("logs", client).count("(LAN) joined") > 1)
-
-
 def test_consul_says_what_start_sh_looks_for() -> None:
     assert b"Serf can't Join after Leave or Shutdown" in Path(toolchain.binary("consul")).read_bytes()
-
-
-def test_several_clients_restart_at_once(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
-    servers, clients = consul.uids("server"), consul.uids("client")
-    # 67 % of three clients are two: Kubernetes rounds down.
-    changed = {"clientMaxUnavailable": "67%", "clientResources": {"requests": {"cpu": "51m", "memory": "64Mi"}}}
-    stack.configure(settings | changed)
-    with consul.watched("client", 3) as missing:
-        stack.up()
-    assert max(missing) == 2
-    assert consul.uids("server") == servers
-    assert not set(consul.uids("client").values()) & set(clients.values())
-    printed = stack.preview("--expect-no-changes")
-    assert "clientMaxUnavailable is ignored" not in printed

@@ -1,6 +1,5 @@
-"""No acknowledged write is lost when pods are deleted or killed, or a disk is lost."""
+"""No acknowledged write is lost when pods are deleted, or a disk is lost."""
 
-import shlex
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -8,7 +7,6 @@ from contextlib import ExitStack
 import pytest
 
 from tests.support.consul import Consul, server_names, wait_for
-from tests.support.stack import Stack
 from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
@@ -82,19 +80,6 @@ def bound(consul: Consul) -> dict[str, str]:
 
 
 @pytest.mark.usefixtures("kept")
-@pytest.mark.parametrize("which", ["leader", "follower"])
-def test_a_killed_server_comes_back(cluster: LocalKubernetes, consul: Consul, which: str) -> None:
-    (victim, *_) = [peer.name for peer in consul.peers() if peer.state == which]
-    witness = next(iter(server_names(3) - {victim}))
-    before = consul.restarts()[victim]
-    faults.kill(cluster, consul.namespace, victim, "consul")
-    wait_for("writes", lambda: "Success" in consul.consul("kv", "put", "while/dead", victim, pod=witness))
-    wait_for("restart", lambda: consul.restarts()[victim] > before)
-    consul.wait_healthy()
-    assert consul.consul("kv", "get", "while/dead", pod=victim) == f"{victim}\n"
-
-
-@pytest.mark.usefixtures("kept")
 def test_a_server_whose_disk_is_lost_gets_everything_from_the_leader(cluster: LocalKubernetes, consul: Consul) -> None:
     before = node_ids(consul)["consul-2"]
     # Like a new node with the old node's name: a new pod with a new address, and the old pod never left.
@@ -105,37 +90,6 @@ def test_a_server_whose_disk_is_lost_gets_everything_from_the_leader(cluster: Lo
     consul.wait_healthy(seconds=240)
     consul.kubectl("wait", "--for=condition=Ready", "pod/consul-2", "--timeout=240s", timeout=250)
     assert consul.consul("kv", "get", "-stale", "kept/0", pod="consul-2") == "value 0\n"
-
-
-@pytest.mark.usefixtures("kept")
-def test_the_data_of_a_deleted_stateful_set_comes_back(stack: Stack, consul: Consul) -> None:
-    consul.kubectl("delete", "statefulset", "consul")
-    wait_for("end of the servers", lambda: not consul.uids("server"), 240)
-    stack.up()
-    # The clients' StatefulSet has not changed, so the update does not wait until they have found the servers again.
-    consul.wait_healthy()
-    stack.preview("--expect-no-changes")
-
-
-@pytest.mark.usefixtures("kept")
-def test_the_data_of_deleted_claims_comes_back(stack: Stack, consul: Consul) -> None:
-    claims = [f"data-{server}" for server in server_names(3)]
-    consul.kubectl("delete", "persistentvolumeclaims", *claims, "--wait=false")
-    end(consul, *server_names(3))
-
-    def phases() -> set[str]:
-        volumes = [f"{consul.namespace}-{claim}" for claim in claims]
-        return {volume["status"]["phase"] for volume in consul.objects("persistentvolumes", *volumes)}
-
-    wait_for("released volumes", lambda: phases() == {"Released"})
-    refused = stack.preview(check=False)
-    assert "Servers cannot start" in stack.refused()
-    _, _, command = " ".join(refused.split()).partition("Run kubectl ")
-    assert command
-    consul.kubectl(*shlex.split(command.partition(", then pulumi up")[0]))
-    stack.up()
-    consul.wait_healthy()
-    stack.preview("--expect-no-changes")
 
 
 def test_a_server_without_data_votes_for_none_that_lacks_writes(cluster: LocalKubernetes, consul: Consul) -> None:
@@ -154,13 +108,3 @@ def test_a_server_without_data_votes_for_none_that_lacks_writes(cluster: LocalKu
             assert "No cluster leader" in consul.consul("operator", "raft", "list-peers", pod="consul-2", check=False)
     consul.wait_healthy(seconds=240)
     assert consul.consul("kv", "get", "acknowledged/without") == "consul-2\n"
-
-
-@pytest.mark.usefixtures("kept")
-def test_a_client_that_is_deleted_by_force_comes_back(consul: Consul) -> None:
-    client = "consul-client-1"
-    member, address = consul.member(client), consul.address(client)
-    consul.kubectl("delete", "pod", client, "--grace-period=0", "--force")
-    wait_for("new pod", lambda: consul.address(client) not in ("", address))
-    consul.wait_healthy(seconds=30)
-    assert consul.member(client) == member

@@ -1,6 +1,6 @@
 """Faults under load: no acknowledged write is lost, writes go on, and instances and locks stay.
 
-`make e2e` causes each fault once, and `make soak` RUNS times.
+`make e2e` causes the main faults once, and `make soak` causes all faults RUNS times.
 """
 
 import re
@@ -12,7 +12,7 @@ import pytest
 
 from tests.support.applications import watched
 from tests.support.consul import Consul
-from tests.support.faults import FAULTS, SCALING, SETTLE_SECONDS, Fault, Scene, all_clients_waited, check_hand_over
+from tests.support.faults import FAULTS, SETTLE_SECONDS, Fault, Scene, all_clients_waited, check_hand_over
 from tests.support.load import Load, allowed_gap
 from tests.support.stack import Stack
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -20,6 +20,22 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 # The gap in seconds if all clients use a silent server at once. A client waits 8 s for an answer, or 10 s for a
 # connection. The load's own timeout of 1.5 s can shift either end of the gap.
 SHORTEST_STALL, LONGEST_STALL = 7, 12
+
+MAIN_FAULTS = (
+    "leader deleted in order",
+    "leader killed",
+    "leader's node cut off for 25 s",
+    "all servers deleted",
+    "client deleted by force",
+    "leader's disk full",
+    "each node drained in turn",
+)
+
+
+def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
+    faults = {fault.name: fault for fault in FAULTS}
+    names = [*faults] if metafunc.config.getoption("--soak") else MAIN_FAULTS
+    metafunc.parametrize("fault", [pytest.param(faults[name], id=name) for name in names])
 
 
 def replace_restarted(consul: Consul) -> None:
@@ -31,13 +47,6 @@ def replace_restarted(consul: Consul) -> None:
 
 
 @pytest.mark.usefixtures("settings")
-@pytest.mark.parametrize(
-    "fault",
-    [
-        pytest.param(fault, id=fault.name, marks=pytest.mark.area("scaling" if fault in SCALING else "faults"))
-        for fault in FAULTS
-    ],
-)
 def test_no_fault_loses_a_write_or_a_lock(
     request: pytest.FixtureRequest,
     fault: Fault,

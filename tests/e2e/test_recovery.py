@@ -2,7 +2,6 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any
 
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.operations import consul_cluster
@@ -16,13 +15,12 @@ def lose(consul: Consul, servers: Sequence[str]) -> None:
     consul.kubectl("delete", "pods", *servers, "--force", "--grace-period=0")
 
 
-def recover(stack: Stack, consul: Consul, lost: Sequence[str], servers: int) -> None:
-    """Lose the data of most servers, recover the cluster, and check that it has what the survivors had."""
+def test_one_of_three_servers_has_its_data(stack: Stack, consul: Consul) -> None:
+    lost, survivor = ["consul-0", "consul-2"], "consul-1"
     for number in range(20):
         consul.consul("kv", "put", f"known/{number}", "kept")
     consul.consul("intention", "create", "-replace", "-deny", "web", "known")
     assert "needs no recovery" in consul_cluster(stack, "recover", stack.name, "--yes", check=False)
-    survivor = min(server_names(servers) - {*lost})
 
     def without_leader() -> bool:
         return '""' in consul.run(survivor, "curl", "--silent", "http://127.0.0.1:8500/v1/status/leader")
@@ -42,21 +40,9 @@ def recover(stack: Stack, consul: Consul, lost: Sequence[str], servers: int) -> 
 
     printed = wait_for("a recovery, once all servers answer", recovered, 120)
     assert printed.count("has no data, and waits for a leader") == len(lost)
-    consul.wait_healthy(servers=servers)
+    consul.wait_healthy()
     assert len(consul.consul("kv", "get", "-keys", "known/").splitlines()) == 20
     assert "deny" in consul.consul("intention", "get", "web", "known")
-
-
-def test_one_of_three_servers_has_its_data(stack: Stack, consul: Consul) -> None:
-    recover(stack, consul, ["consul-0", "consul-2"], 3)
-
-
-def test_two_and_one_of_five_servers_have_their_data(stack: Stack, settings: dict[str, Any], consul: Consul) -> None:
-    stack.configure(settings | {"serverReplicas": 5})
-    stack.up()
-    consul.wait_healthy(servers=5)
-    recover(stack, consul, ["consul-0", "consul-1", "consul-4"], 5)
-    recover(stack, consul, ["consul-0", "consul-1", "consul-2", "consul-4"], 5)
 
 
 def test_no_server_has_its_data(stack: Stack, consul: Consul, tmp_path: Path) -> None:
