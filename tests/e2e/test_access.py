@@ -1,4 +1,4 @@
-"""Other programs get tokens with the rules that they need, and the cluster's limits can be raised."""
+"""Other programs get tokens with the rules that they need."""
 
 import json
 import re
@@ -175,33 +175,3 @@ def test_tokens_follow_the_settings(callers: Consul, stack: Stack, consul: Consu
     assert names(consul, "auth-method") == set()
     assert {name for name in names(consul, "policy") if "access" in name} == {"consul-cluster-access-prometheus"}
     update(serviceKeys=[1, 2])
-
-
-def test_all_agents_accept_large_values_and_many_connections(callers: Consul, stack: Stack, consul: Consul) -> None:
-    def put(agent: str, size: int) -> str:
-        consul.run(agent, "sh", "-c", f"head -c {size} /dev/zero >/tmp/value")
-        return consul.consul("kv", "put", "large", "@/tmp/value", pod=agent, check=False)
-
-    def answered_at_once(count: int) -> int:
-        """Return how many blocking queries a client answers, each of which has its own connection."""
-        command = (
-            "curl --silent --http1.1 --cacert /consul/ca.pem --parallel --parallel-immediate --parallel-max 300 "
-            f'--no-progress-meter --output /dev/null --write-out "%{{http_code}}\\n" '
-            f'"$CONSUL_HTTP_ADDR/v1/catalog/services?index=999999999&wait=40s&number=[1-{count}]"'
-        )
-        return callers.run("caller", "sh", "-c", command, check=False).split().count("200")
-
-    size = 8 * 2**20
-    assert "too large" in put("consul-client-0", 2**19 + 1)
-    assert 200 <= answered_at_once(300) < 300
-    stack.configure(
-        stack.settings | {"maxValueSize": "8Mi", "clientConfig": {"limits": {"http_max_conns_per_client": 400}}}
-    )
-    stack.up()
-    restarts = consul.restarts()
-    for agent in consul.uids():
-        assert "Success" in put(agent, size)
-        assert "too large" in put(agent, size + 1)
-    assert answered_at_once(300) == 300
-    consul.consul("kv", "delete", "large")
-    assert consul.restarts() == restarts

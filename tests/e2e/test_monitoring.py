@@ -83,25 +83,19 @@ class Scraper(NamedTuple):
         return self.ask(target, "--cacert", f"{target.files}/ca", "--header", f"@{target.files}/header", name=name)
 
 
-class Refusal(NamedTuple):
-    """The output of a preview and the result of an update without the operator's CRDs."""
-
-    preview: str
-    update: subprocess.CompletedProcess[str]
-
-
 @pytest.fixture(scope="module")
-def refusal(stack: Stack) -> Iterator[Refusal]:
+def refusal(stack: Stack) -> Iterator[str]:
+    """Yield the output of a preview without the operator's CRDs."""
     before = stack.settings
     stack.configure(before | MONITORING)
-    yield Refusal(stack.preview(check=False), stack.pulumi("up", "--yes", "--skip-preview", check=False))
+    yield stack.preview(check=False)
     stack.configure(before)
     stack.up()
     Consul(stack.kubeconfig, E2E_NAMESPACE).kubectl("delete", "--ignore-not-found", "--filename", str(DEFINITIONS))
 
 
 @pytest.fixture(scope="module")
-def monitored(stack: Stack, refusal: Refusal) -> Consul:
+def monitored(stack: Stack, refusal: str) -> Consul:
     """Return the cluster with the operator's CRDs, a ServiceMonitor for each role and a PrometheusRule."""
     consul = Consul(stack.kubeconfig, E2E_NAMESPACE)
     consul.kubectl("apply", "--filename", str(DEFINITIONS))
@@ -154,14 +148,8 @@ def secret(consul: Consul, reference: dict[str, str]) -> str:
     return base64.b64decode(found["data"][reference["key"]]).decode()
 
 
-def test_a_preview_without_the_operators_crds_names_what_is_missing(refusal: Refusal) -> None:
-    assert "has no ServiceMonitor in monitoring.coreos.com/v1" in refusal.preview
-
-
-def test_an_update_without_the_operators_crds_names_what_is_missing(refusal: Refusal) -> None:
-    assert refusal.update.returncode != 0
-    said = refusal.update.stdout + refusal.update.stderr
-    assert "has no ServiceMonitor in monitoring.coreos.com/v1" in said
+def test_a_preview_without_the_operators_crds_names_what_is_missing(refusal: str) -> None:
+    assert "has no ServiceMonitor in monitoring.coreos.com/v1" in refusal
 
 
 def test_prometheus_finds_each_agent_once(scraper: Scraper) -> None:

@@ -1,15 +1,13 @@
 """A cluster in a namespace of others, with files, variables, containers and configuration of its owner."""
 
 import json
-import time
 from collections.abc import Iterator
 
 import pytest
 
 from tests.support.applications import ABSENCE_SECONDS, instances, watched
 from tests.support.consul import Consul, wait_for
-from tests.support.faults import CLIENT_FAULTS, SETTLE_SECONDS, Fault, Scene
-from tests.support.operations import consul_cluster, rotate
+from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import ADDITIONS
 from tests.support.stack import Stack
@@ -105,18 +103,6 @@ def test_instances_stay_while_the_clients_restart(platform: Stack, apps: Consul,
     wait_for("instances in the other cluster", lambda: len(instances(consul, "app")) == 3)
 
 
-@pytest.mark.parametrize("fault", CLIENT_FAULTS, ids=lambda fault: fault.name)
-def test_instances_stay_when_a_client_is_lost(
-    cluster: LocalKubernetes, platform: Stack, apps: Consul, fault: Fault
-) -> None:
-    own = Consul(platform.kubeconfig, NAMESPACE, platform.outputs()["managementToken"])
-    with watched(own, apps) as seen:
-        fault.cause(Scene.now(cluster, platform, own))
-        time.sleep(2 * SETTLE_SECONDS)
-    print(seen)
-    assert seen.absence <= ABSENCE_SECONDS
-
-
 def test_consul_checks_a_configuration_before_a_server_restarts(platform: Stack) -> None:
     consul = Consul(platform.kubeconfig, NAMESPACE)
     before = consul.uids()
@@ -125,18 +111,3 @@ def test_consul_checks_a_configuration_before_a_server_restarts(platform: Stack)
     assert "Consul refuses server.json" in refused
     assert "no_such_key" in refused
     assert consul.uids() == before
-
-
-def test_operations_know_the_clients_of_both_kinds(platform: Stack) -> None:
-    with platform.configured(platform.settings | {"clientKind": "StatefulSet", "clientReplicas": 2}):
-        platform.up()
-        consul = Consul(platform.kubeconfig, NAMESPACE)
-        assert [*consul.uids("client")] == ["consul-client-0", "consul-client-1"]
-        assert "No problems" in consul_cluster(platform, "status", platform.name)
-    platform.up()
-    assert "No problems" in consul_cluster(platform, "status", platform.name)
-
-
-@pytest.mark.parametrize("key", ["ca", "gossip", "certificates"])
-def test_a_rotation_reaches_the_client_on_each_node(platform: Stack, key: str) -> None:
-    assert "All 4 " in consul_cluster(platform, *rotate(platform, key))

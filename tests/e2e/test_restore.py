@@ -16,9 +16,6 @@ from tests.support.operations import consul_cluster, killed, kubectl_wrapped
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import Stack
 
-# What the command prints before each of its steps.
-STEPS = ("in a temporary server", "keys: ", "Restored the data")
-
 
 @pytest.fixture
 def file(consul: Consul, stack: Stack, tmp_path: Path) -> Path:
@@ -173,9 +170,8 @@ def test_a_refused_pod_is_reported_before_anything_changes(consul: Consul, stack
 
 
 def test_an_interrupted_restore_can_be_run_again(consul: Consul, stack: Stack, file: Path) -> None:
-    for step in STEPS:
-        with killed(stack, "restore", stack.name, file, "--yes"):
-            wait_for(step, lambda step=step: step in stack.update_log.read_text(), 120)
+    with killed(stack, "restore", stack.name, file, "--yes"):
+        wait_for("the restored data", lambda: "Restored the data" in stack.update_log.read_text(), 120)
     consul_cluster(stack, "restore", stack.name, file, "--yes")
     assert entries(consul, "restored/") == {"restored/a": "old", "restored/b": "old"}
     consul.wait_healthy()

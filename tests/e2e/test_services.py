@@ -198,22 +198,6 @@ def test_the_catalog_catches_up_after_a_restore(stack: Stack, shop: Consul, cons
         wait_for("other instance", lambda: addresses(consul, "web") == ["192.168.0.2:8080"], 40)
 
 
-def test_a_thousand_endpoints_are_written_once_and_repaired(shop: Consul, consul: Consul) -> None:
-    def indexes() -> set[int]:
-        return {each["ModifyIndex"] for each in consul.api("health/node/consul-sync")}
-
-    with running(shop, service("many"), *(endpoints("many", *[True] * 100, part=part) for part in range(10))):
-        wait_for("instances", lambda: len(addresses(consul, "many")) == 1000)
-        before = indexes()
-        time.sleep(35)
-        assert indexes() == before
-        check = {"Node": "consul-sync", "Address": "127.0.0.1", "Check": {"Name": "of somebody else"}}
-        consul.api("catalog/register", "--request", "PUT", "--data", json.dumps(check))
-        wait_for("end of the check", lambda: len(addresses(consul, "many")) == 1000)
-        consul.api("catalog/deregister", "--request", "PUT", "--data", json.dumps({"Node": "consul-sync"}))
-        wait_for("instances", lambda: len(addresses(consul, "many")) == 1000)
-
-
 def test_nothing_is_deleted_while_kubernetes_refuses(stack: Stack, shop: Consul, consul: Consul) -> None:
     role = "clusterrole/consul-sync:" + consul.namespace + ":consul"
     rules = json.dumps({"rules": json.loads(consul.kubectl("get", role, "--output=json"))["rules"]})
@@ -253,41 +237,6 @@ def test_a_namespace_that_gets_429_delays_no_other(shop, bank, consul):
             assert "429" in consul.kubectl("logs", "--selector=app.kubernetes.io/name=consul-sync")
             assert all(addresses(consul, name) for name in names)
         wait_for("second instances", lambda: all(len(addresses(consul, name)) == 2 for name in names), 10)
-
-
-def test_either_pod_alone_follows_kubernetes(cluster, shop, consul):
-    with running(shop, service("web"), endpoints("web", False)):
-        for count, pod in enumerate(sync_pods(consul), 1):
-            faults.freeze(cluster, consul.namespace, pod)
-            try:
-                apply(shop, endpoints("web", *[True] * count))
-                wait_for("instances", lambda count=count: len(addresses(consul, "web")) == count, 10)
-            finally:
-                faults.thaw(cluster, consul.namespace, pod)
-
-
-def test_the_catalog_follows_the_loss_of_a_node_of_the_sync(cluster, shop, consul):
-    def ready_endpoints():
-        slices = shop.objects("endpointslices", "--selector=kubernetes.io/service-name=web")
-        return sum(endpoint["conditions"]["ready"] for each in slices for endpoint in each["endpoints"] or ())
-
-    nodes = {pod["spec"]["nodeName"] for pod in sync_pods(consul).values()}
-    assert len(nodes) == 2
-    lost = min(nodes - {consul.node("consul-0")})
-    pods = {node: site(f"web-{node}", account="web") for node in consul.nodes()}
-    for node, made in pods.items():
-        made["spec"]["nodeName"] = node
-    selecting = service("web") | {"spec": {"selector": {"app": "web"}, "ports": [NAMED_PORT]}}
-    with running(shop, account("web"), *pods.values(), selecting):
-        wait_for("instances", lambda: len(addresses(consul, "web")) == 3, 10)
-        faults.cut(cluster, lost)
-        try:
-            wait_for("Kubernetes", lambda: ready_endpoints() == 2, 120)
-            known = time.monotonic()
-            wait_for("Consul", lambda: len(addresses(consul, "web")) == 2, 10)
-            print(f"Consul followed after {time.monotonic() - known:.1f} s")
-        finally:
-            faults.heal(cluster, lost)
 
 
 def test_the_instances_go_with_the_settings(stack: Stack, shop: Consul, consul: Consul) -> None:

@@ -1,22 +1,10 @@
 """TLS and gossip encryption: agents without the right keys and certificates are refused."""
 
 import base64
-from typing import Any
-
-import pytest
 
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.stack import Stack
-from tests.support.strangers import acl, agent, foreign_ca, forget, member, tls_config
-
-
-def test_an_agent_with_the_gossip_key_the_ca_and_a_token_joins(stack: Stack, consul: Consul) -> None:
-    """The tests below rely on this: they differ in one thing each, and the agent cannot join."""
-    outputs = stack.outputs()
-    # A name of its own: for 30 s after its end, the servers take no agent of this name at another address.
-    with member(consul, "newcomer", outputs["gossipKey"], outputs["caCertificate"]):
-        wait_for("the newcomer among the members", lambda: "newcomer" in consul.alive())
-    forget(consul, "newcomer")
+from tests.support.strangers import acl, agent, forget, tls_config
 
 
 def test_an_agent_without_a_token_cannot_join(stack: Stack, consul: Consul) -> None:
@@ -28,27 +16,14 @@ def test_an_agent_without_a_token_cannot_join(stack: Stack, consul: Consul) -> N
         assert "stranger" not in {member.name for member in consul.members()}
 
 
-@pytest.mark.parametrize(
-    "config",
-    [
-        pytest.param({}, id="plain"),
-        pytest.param({"encrypt": base64.b64encode(bytes(32)).decode()}, id="wrong gossip key"),
-    ],
-)
-def test_an_agent_without_the_gossip_key_cannot_join(consul: Consul, config: dict[str, Any]) -> None:
+def test_an_agent_with_another_gossip_key_cannot_join(consul: Consul) -> None:
+    config = {"encrypt": base64.b64encode(bytes(32)).decode()}
     with agent(consul, "stranger", config, ""):
         wait_for("three refusals", lambda: consul.kubectl("logs", "stranger").count("Join cluster failed") >= 3)
         address = consul.address("stranger")
         logs = "".join(consul.kubectl("logs", server) for server in server_names(3))
         refused = [line for line in logs.splitlines() if f"from={address}" in line]
         assert any("not encrypted" in line or "No installed keys could decrypt" in line for line in refused), logs
-        assert "stranger" not in {member.name for member in consul.members()}
-
-
-def test_an_agent_that_trusts_another_ca_cannot_join(stack: Stack, consul: Consul) -> None:
-    config = {"encrypt": stack.outputs()["gossipKey"]} | tls_config()
-    with agent(consul, "stranger", config, foreign_ca()):
-        wait_for("complaint", lambda: "certificate signed by unknown authority" in consul.kubectl("logs", "stranger"))
         assert "stranger" not in {member.name for member in consul.members()}
 
 

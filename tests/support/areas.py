@@ -44,7 +44,7 @@ AREAS = {name: Area(**table) for name, table in tomllib.loads((_TESTS / "areas.t
 
 
 def area_of(file: str) -> str | None:
-    """Return the area whose longest entry in `tests` matches a file, such as tests/e2e/test_ui.py."""
+    """Return the area whose longest entry in `tests` matches a file, such as tests/e2e/test_dns.py."""
     entries = [(len(entry), name, entry) for name, area in AREAS.items() for entry in area.tests]
     matching = [(length, name) for length, name, entry in entries if fnmatchcase(file, f"tests/{entry}*")]
     return max(matching)[1] if matching else None

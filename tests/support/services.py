@@ -13,15 +13,15 @@ def service(name: str, kind: str = "ClusterIP", **annotations: str) -> dict[str,
     return {"apiVersion": "v1", "kind": "Service", "metadata": {"name": name, "annotations": own}, "spec": spec}
 
 
-def endpoints(name: str, *ready: bool, part: int = 0) -> dict[str, Any]:
+def endpoints(name: str, *ready: bool) -> dict[str, Any]:
     return {
         "apiVersion": "discovery.k8s.io/v1",
         "kind": "EndpointSlice",
-        "metadata": {"name": f"{name}-{part}", "labels": {"kubernetes.io/service-name": name}},
+        "metadata": {"name": f"{name}-0", "labels": {"kubernetes.io/service-name": name}},
         "addressType": "IPv4",
         "ports": [{"name": "http", "port": 8080}, {"name": "admin", "port": 8081}],
         "endpoints": [
-            {"addresses": [f"192.168.{part}.{number}"], "conditions": {"ready": each}}
+            {"addresses": [f"192.168.0.{number}"], "conditions": {"ready": each}}
             for number, each in enumerate(ready, 1)
         ],
     }
