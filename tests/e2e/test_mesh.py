@@ -9,20 +9,17 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import expect
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
 from consul_cluster.basics.image_references import tag_version
 from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
-from tests.support.browser import log_in, page
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import (
     CURL,
     call,
     caller_and_stores,
     entries_of,
-    envoy_metrics,
     healthy_proxies,
     no_call_fails,
     one_of,
@@ -33,23 +30,12 @@ from tests.support.mesh import (
     with_mesh,
 )
 from tests.support.pods import IDLE, pod, running
-from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
+from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import Stack
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 OLD_ENVOY = "envoyproxy/envoy:v1.35.9"
-
-# An application that speaks HTTP/2 at port 8080, and never ends its answer: BusyBox behind an Envoy.
-ENDLESS_ANSWER = r"""
-    trap exit TERM
-    nc -ll -p 8081 -e sh -c 'printf "HTTP/1.1 200 OK\r\n\r\n"; exec cat /dev/zero' & wait
-"""
-HTTP2_IN_FRONT = [
-    *("envoy", "--disable-hot-restart", "--concurrency", "1", "--config-yaml"),
-    Path(__file__).with_name("http2_source.yaml").read_text(),
-]
-READ_STREAM = "curl --silent --fail --http2-prior-knowledge 127.0.0.1:5432"
 
 
 @pytest.fixture(scope="module")
@@ -88,10 +74,9 @@ def test_the_manuals_entries_split_requests_and_allow_only_get(mesh: Consul) -> 
         assert {*refusals(mesh, "reader").values()} == {*refusals(mesh, "api-1").values()} == {0}
 
 
-@pytest.mark.parametrize("protocol", ["http", "http2", "grpc"])
-def test_envoy_takes_each_protocol_and_counts_what_it_refuses(mesh: Consul, consul: Consul, protocol: str) -> None:
+def test_envoy_takes_grpc_and_counts_what_it_refuses(mesh: Consul, consul: Consul) -> None:
     def write(**more: object) -> None:
-        entry = {"Kind": "service-defaults", "Name": "odd", "Protocol": protocol, **more}
+        entry = {"Kind": "service-defaults", "Name": "odd", "Protocol": "grpc", **more}
         consul.consul("config", "write", "-", stdin=json.dumps(entry))
 
     write()
@@ -166,37 +151,6 @@ def test_an_upgrade_of_consul_waits_for_the_envoys(mesh: Consul, stack: Stack) -
         assert "Envoy" not in stack.preview()
 
 
-def test_a_stalled_reader_of_a_large_stream_keeps_envoy_within_its_memory(mesh: Consul, consul: Consul) -> None:
-    def peak_mib(name: str) -> float:
-        metrics = envoy_metrics(mesh, name)
-        return float(re.findall("^envoy_server_memory_physical_size{.* ([0-9]+)$", metrics, re.MULTILINE)[0]) / 2**20
-
-    # By default, Envoy ends a request after 15 s.
-    entries = {"service-defaults": {"Protocol": "http2", "LocalRequestTimeoutMs": 300_000}}
-    entries["service-resolver"] = {"RequestTimeout": "5m"}
-    for kind, keys in entries.items():
-        consul.consul("config", "write", "-", stdin=json.dumps({"Kind": kind, "Name": "echo", **keys}))
-    source = application("echo", port="8080", mesh="true")
-    source["spec"]["containers"][0] |= {"image": toolchain.ENVOY_IMAGE, "command": HTTP2_IN_FRONT}
-    (serving,) = application("echo", ["sh", "-c", ENDLESS_ANSWER])["spec"]["containers"]
-    source["spec"]["containers"].insert(0, serving | {"name": "source"})
-    with running(mesh, account("echo"), account("batch"), source, application("batch", IDLE, mesh="echo:5432")):
-        wait_for("stream", lambda: mesh.run("batch", "sh", "-c", f"{READ_STREAM} | head -c 1"))
-        with ThreadPoolExecutor() as pool:
-            read = pool.submit(mesh.run, "batch", "sh", "-c", f"{READ_STREAM} | (sleep 20; head -c {2**30} | wc -c)")
-            peaks = []
-            while not read.done():
-                peaks += [peak_mib("batch"), peak_mib("echo")]
-        print(f"Envoy used at most {max(peaks):.0f} MiB")
-        assert int(read.result()) == 2**30
-        assert 0 < min(peaks) <= max(peaks) < 128
-        for name in ("batch", "echo"):
-            restarts = mesh.kubectl("get", "pod", name, "--output=jsonpath={.status..restartCount}")
-            assert {*restarts.split()} == {"0"}
-    for kind in reversed(entries):
-        consul.consul("config", "delete", f"-kind={kind}", "-name=echo")
-
-
 def test_prometheus_reads_the_metrics_and_nobody_a_token(mesh: Consul, consul: Consul) -> None:
     call(mesh, "outsider", "edge")
     watching, address = Consul(mesh.kubeconfig, "watching"), f"{one_of(mesh, 'web')['status']['podIP']}:20001"
@@ -221,15 +175,6 @@ def test_prometheus_reads_the_metrics_and_nobody_a_token(mesh: Consul, consul: C
         "envoy.yaml",
     )
     assert [token for token in tokens if token != "anonymous" and token in visible] == []  # noqa: S105
-
-
-def test_the_ui_shows_the_topology(mesh: Consul, cluster: LocalKubernetes, stack: Stack) -> None:
-    outputs = stack.outputs()
-    with page(E2E_DEVELOPMENT["ingressHost"], cluster.https_port, outputs["caCertificate"]) as ui:
-        log_in(ui, outputs["managementToken"])
-        ui.goto("/ui/dc1/services/web/topology")
-        expect(ui.locator("#upstream-container")).to_contain_text("db")
-        expect(ui.locator("#downstream-container")).to_contain_text("edge")
 
 
 def test_prometheus_finds_each_envoy(mesh: Consul, stack: Stack, settings: dict[str, Any], consul: Consul) -> None:

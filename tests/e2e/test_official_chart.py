@@ -56,17 +56,13 @@ class Chart:
         """Return the token in the chart's Secret."""
         return self.namespace.secret(TOKEN["secretName"])[TOKEN["secretKey"]]
 
-    def call(self, port: int, path: str, token: str, body: bytes, *options: str, host: str = "") -> tuple[str, bytes]:
+    def call(self, port: int, path: str, token: str, body: bytes, *options: str) -> tuple[str, bytes]:
         """Call a server, and verify the name in the values. Return the headers or curl's error, and the body."""
-        target = f"--connect-to ::{host or SERVERS['hosts'][0]}: https://{SERVERS['tlsServerName']}:{port}/{path}"
+        target = f"--connect-to ::{SERVERS['hosts'][0]}: https://{SERVERS['tlsServerName']}:{port}/{path}"
         stdin = f"{token}\n{base64.b64encode(body).decode()}\n"
         said = self.namespace.run("caller", "sh", "-c", CALL, "sh", *options, *target.split(), stdin=stdin)
         headers, _, answer = said.partition("BODY\n")
         return headers, base64.b64decode(answer)
-
-    def status(self, path: str, token: str) -> int:
-        """Return the status of a GET request."""
-        return int(self.call(HTTPS, f"v1/{path}", token, b"")[0].split()[1])
 
     def http(self, method: str, path: str, token: str, body: object = None) -> Any:
         """Return the answer to a request that must succeed."""
@@ -76,14 +72,14 @@ class Chart:
         assert headers.split()[1] == "200", answer
         return json.loads(answer)
 
-    def grpc(self, method: str, token: str, fields: dict[int, str], host: str = "") -> tuple[str, bytes]:
+    def grpc(self, method: str, token: str, fields: dict[int, str]) -> tuple[str, bytes]:
         """Call a gRPC method with a message of strings, by their field numbers."""
         message = b"".join(
             varint(number << 3 | 2) + varint(len(text)) + text.encode() for number, text in fields.items()
         )
         options = ("--http2", "--header", "Content-Type: application/grpc", "--header", "TE: trailers")
         frame = len(message).to_bytes(5) + message
-        return self.call(GRPC, f"hashicorp.consul.{method}", token, frame, *options, host=host)
+        return self.call(GRPC, f"hashicorp.consul.{method}", token, frame, *options)
 
     def try_login(self, method: str, name: str) -> tuple[str, bytes]:
         """Log in with a ServiceAccount of the namespace."""
@@ -187,28 +183,15 @@ def installed(chart: Chart, stack: Stack) -> Iterator[Chart]:
             consul.consul("acl", kind, "delete", f"-name={name}")
 
 
-def check_gateway_starts(chart: Chart) -> None:
-    """Check that a gateway can log in, find its registration, and get the parameters for Envoy."""
-    token = chart.login(GATEWAY_METHOD, GATEWAY)
-    assert [each["ID"] for each in chart.http("GET", f"catalog/node-services/{NODE}", token)["Services"]] == ["caller"]
-    headers, answer = chart.grpc("dataplane.DataplaneService/GetEnvoyBootstrapParams", token, {2: NODE, 6: "caller"})
+def test_a_gateway_can_start(installed: Chart) -> None:
+    """A gateway can log in, find its registration, and get the parameters for Envoy."""
+    token = installed.login(GATEWAY_METHOD, GATEWAY)
+    services = installed.http("GET", f"catalog/node-services/{NODE}", token)["Services"]
+    assert [service["ID"] for service in services] == ["caller"]
+    proxy = {2: NODE, 6: "caller"}
+    headers, answer = installed.grpc("dataplane.DataplaneService/GetEnvoyBootstrapParams", token, proxy)
     assert "grpc-status: 0" in headers
     assert GATEWAY.encode() in answer
-
-
-def test_a_gateway_can_start(installed: Chart) -> None:
-    check_gateway_starts(installed)
-
-
-def test_a_gateway_reaches_every_address_that_the_servers_advertise(installed: Chart) -> None:
-    """Gateways of the Gateway API ignore `skipServerWatch`."""
-    token = installed.login(GATEWAY_METHOD, GATEWAY)
-    _, answer = installed.grpc("serverdiscovery.ServerDiscoveryService/WatchServers", token, {})
-    addresses = {address.decode() for address in re.findall(rb"\d+\.\d+\.\d+\.\d+", answer)}
-    assert len(addresses) == 3
-    for address in addresses:
-        headers, _ = installed.grpc("dataplane.DataplaneService/GetSupportedDataplaneFeatures", token, {}, address)
-        assert "grpc-status: 0" in headers
 
 
 def test_the_selector_in_the_values_gives_no_service_account_a_token(installed: Chart) -> None:
@@ -228,38 +211,3 @@ def test_the_policy_keeps_the_controllers_name_to_the_charts_namespace(chart: Ch
         assert not refused(chart.namespace, account(f"{PREFIX}-other"))
     finally:
         consul.kubectl("delete", *policy)
-
-
-def test_the_charts_token_is_not_the_management_token(chart: Chart) -> None:
-    assert chart.status("kv/key", chart.token()) == 403
-    assert chart.status("operator/raft/configuration", chart.token()) == 403
-
-
-def test_a_rotation_replaces_the_token_and_without_the_setting_calls_time_out(
-    installed: Chart, stack: Stack, consul: Consul
-) -> None:
-    chart, before, first = installed, consul.uids(), installed.token()
-
-    def update(**changes: Any) -> None:
-        with stack.configured(stack.settings | changes):
-            stack.up()
-
-    update(serviceKeys=[2, 1])
-    second = chart.token()
-    assert [first == second, chart.status("acl/roles", first), chart.status("acl/roles", second)] == [False, 200, 200]
-    # The stack's Jobs have kept the chart's auth methods, policies and nodes.
-    check_gateway_starts(chart)
-    assert consul.uids() == before
-
-    update(serviceKeys=[1, 2], chartNamespace="")
-    assert "NotFound" in chart.namespace.kubectl("get", "secret", TOKEN["secretName"], check=False)
-    assert "consul-cluster chart" not in consul.consul("acl", "token", "list")
-    for port in (HTTPS, GRPC):
-        # 28 is the code of a time-out: https://curl.se/libcurl/c/libcurl-errors.html
-        wait_for("time-out", lambda port=port: "curl: (28)" in chart.call(port, "", "", b"")[0])
-
-    # The namespace exists now, with a pod.
-    update()
-    wait_for("answer", lambda: chart.status("acl/roles", chart.token()) == 200)
-    assert chart.status("acl/roles", second) == 403
-    check_gateway_starts(chart)

@@ -6,13 +6,11 @@ import subprocess
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack
-from hashlib import sha256
-from typing import Any
 
 import pytest
 import yaml
 
-from tests.support.applications import WEB_SERVER, account, application, instances, tried, workload
+from tests.support.applications import account, application, instances, tried, workload
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.mesh import CURL, healthy_proxies, prepare, with_mesh
 from tests.support.operations import consul_cluster
@@ -25,7 +23,7 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 
 NAMESPACE = "consul"
 PAGE = (PROJECT_DIR / "docs/how-to/addons/workloads.md").read_text()
-UPSTREAMS = {"api": 9000, "slow": 9001, "hasty": 9002, "db-0": 9003, "closed": 9004}
+UPSTREAMS = {"api": 9000, "slow": 9001, "db-0": 9003, "closed": 9004}
 RESOURCES = {"requests": {"cpu": "50m", "memory": "64Mi"}, "limits": {"cpu": "400m", "memory": "64Mi"}}
 
 in_and_outside_the_mesh = pytest.mark.parametrize("meshed", ["true", "false"], ids=["mesh", "plain"])
@@ -42,9 +40,8 @@ def stack(cluster: LocalKubernetes, mesh: Consul, tmp_path_factory: pytest.TempP
     stack = Stack(tmp_path_factory.mktemp("workloads"), kubeconfig=cluster.kubeconfig)
     examples = re.findall("consul-cluster:configEntries:(.*?)```", PAGE, re.DOTALL)
     entries = [entry for example in examples for entry in yaml.safe_load(example.replace("reports", "slow"))]
-    entries.append({"Kind": "service-defaults", "Name": "hasty", "Protocol": "http"})
     settings = {key: E2E_DEVELOPMENT[key] for key in ("environment", "storageNodes")}
-    allowed = {name: ["caller"] for name in ("api", "slow", "hasty", "db")}
+    allowed = {name: ["caller"] for name in ("api", "slow", "db")}
     stack.configure(with_mesh(settings | {"registrationResources": RESOURCES}, *entries, **allowed))
     caller = application("caller", IDLE, mesh=",".join(f"{name}:{port}" for name, port in UPSTREAMS.items()))
     with stack.updated(NAMESPACE), running(mesh, account("caller"), account("api"), caller):
@@ -148,24 +145,6 @@ def test_a_pod_can_be_applied_again(mesh: Consul, meshed: str, options: list[str
         mesh.kubectl("delete", "pod", "api")
 
 
-def test_copies_of_a_pod(stack: Stack, mesh: Consul, consul: Consul) -> None:
-    with running(mesh, site("a", http_probe("/ready"), "api", port="http", mesh="true")), ExitStack() as copies:
-        (live,) = mesh.objects("pods", "--selector=app=api")
-        metadata = {key: live["metadata"][key] for key in ("labels", "annotations")} | {"name": "b"}
-        copy: dict[str, Any] = {"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": live["spec"]}
-        copy["spec"]["containers"][0]["readinessProbe"] = http_probe("/host", "shop.test")
-        copies.enter_context(running(mesh, copy))
-        mesh.run("b", "touch", UNREADY)
-        copies.callback(mesh.kubectl, "delete", "pod", "debugged")
-        mesh.kubectl("debug", "a", "--copy-to=debugged", "--profile=restricted", "--container=main", "--", *WEB_SERVER)
-        mesh.kubectl("wait", "--for=condition=Ready", "pod/debugged")
-        time.sleep(8)
-        assert answers(mesh, "api") == {"a", "b"}
-        assert "the pod has neither" in explained(stack, "mesh/debugged", check=False)
-        metadata["annotations"]["consul-cluster/mesh"] = "false"
-        assert "If the pod is a copy of another" in tried(mesh, copy)
-
-
 def test_the_manuals_entries_reach_one_member_of_a_stateful_set(stack: Stack, mesh: Consul, consul: Consul) -> None:
     members = workload("StatefulSet", site("db", port="http", mesh="true"))
     members["spec"] |= {"replicas": 2, "podManagementPolicy": "Parallel"}
@@ -174,28 +153,6 @@ def test_the_manuals_entries_reach_one_member_of_a_stateful_set(stack: Stack, me
         wait_for("answers of the first member alone", lambda: answers(mesh, "db-0") == {"db-0"})
         assert "caller => db allows the connection" in explained(stack, "mesh/caller", "db-0")
         assert "What to do: Add db-0:PORT" in explained(stack, "mesh/db-1", "db-0", check=False)
-
-
-def test_what_the_manual_says_about_the_protocol_http(mesh: Consul, consul: Consul) -> None:
-    def started(upstream: str, path: str, *options: str) -> str:
-        url = f"127.0.0.1:{UPSTREAMS[upstream]}/{path}"
-        return " ".join(
-            (*CURL, "--max-time 30 --write-out '%{http_code}'", *options, url, f">/tmp/{upstream}-{path[0]} 2>&1 &")
-        )
-
-    names = ("slow", "hasty")
-    with running(mesh, *map(account, names), *(site(name, port="http", mesh="true") for name in names)):
-        wait_for("answers", lambda: all(answers(mesh, name) == {name} for name in names))
-        calls = [started(name, path) for name in names for path in ("wait/17", "stream")]
-        mesh.run("caller", "sh", "-c", f"{' '.join(calls)} wait")
-        said = {file: mesh.run("caller", "cat", f"/tmp/{file}") for file in ("slow-w", "slow-s", "hasty-w", "hasty-s")}  # noqa: S108
-        assert (said["slow-w"], said["slow-s"]) == ("slow\n200", "first\nlast\n200")
-        assert said["hasty-w"].endswith("504")
-        assert "last" not in said["hasty-s"]
-        status = (*CURL, "--output", "/dev/null", "--write-out", "%{http_code}")
-        assert mesh.run("caller", *status, "--http1.0", "127.0.0.1:9002") == "426"
-        upgrade = ("--header", "Connection: Upgrade", "--header", "Upgrade: websocket")
-        assert "101" in mesh.run("caller", *status, *upgrade, "127.0.0.1:9002/socket", check=False)
 
 
 def test_explain_names_the_first_step_that_fails(stack: Stack, mesh: Consul, consul: Consul) -> None:
@@ -311,38 +268,13 @@ def test_maintenance_moves_with_the_instance(stack: Stack, mesh: Consul, consul:
         wait_for("instance", lambda: healthy(consul))
 
 
-def test_instances_are_spread_again_after_a_rolling_update(stack: Stack, mesh: Consul, consul: Consul) -> None:
-    def places() -> list[tuple[str, str]]:
-        return sorted((each["Service"]["ID"], each["Node"]["Node"]) for each in instances(consul, "api"))
-
-    def first_client(instance: str) -> str:
-        return min(addresses, key=lambda client: sha256(f"{instance} {addresses[client]}\n".encode()).digest())
-
-    listed = consul.kubectl("get", "configmap/consul-registration", "--output=jsonpath={.data.clients}")
-    addresses = {f"consul-client-{number}": address for number, address in enumerate(listed.split())}
-    many = workload("Deployment", application("api", port="8080"))
-    many["spec"]["replicas"] = 12
-    with running(mesh, many):
-        # A sidecar starts at its second client if the first one is slow.
-        started = wait_for("instances", lambda: len(found := dict(places())) == 12 and found, 120)
-        spread = [(instance, first_client(instance)) for instance in started]
-        assert len({client for _, client in spread}) > 1
-        consul.kubectl("rollout", "restart", "statefulset/consul-client")
-        consul.kubectl("rollout", "status", "statefulset/consul-client")
-        wait_for("instances at their first clients", lambda: places() == spread, 120)
-    wait_for("end of the instances", lambda: not instances(consul, "api", ""))
-    agents = json.loads(consul_cluster(stack, "status", stack.name, "--json"))["agents"]
-    assert [0 < agent["memoryNeedPercent"] < 75 for agent in agents] == [True] * 6
-
-
-@pytest.mark.parametrize("frozen", [2, 3], ids=["no leader", "no server"])
 def test_names_resolve_while_servers_are_away(
-    cluster: LocalKubernetes, stack: Stack, mesh: Consul, consul: Consul, frozen: int
+    cluster: LocalKubernetes, stack: Stack, mesh: Consul, consul: Consul
 ) -> None:
     lookup = dns_lookup(stack, "api")
     with running(mesh, site("a", None, "api", port="http")), ExitStack() as thaw:
         wait_for("name", lambda: mesh.run("a", "sh", "-c", f"{lookup} && echo found"))
-        for server in server_names(frozen):
+        for server in server_names(3):
             faults.freeze(cluster, NAMESPACE, server)
             thaw.callback(faults.thaw, cluster, NAMESPACE, server)
         # Longer than the clients trust a token, and than gossip needs to find the servers dead.

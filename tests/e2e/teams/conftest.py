@@ -23,7 +23,8 @@ SETTINGS = {
         "mesh/stock",
         "books/back",
         "books/either",
-        *(f"books/{each}" for each in ("api", "api-preview", "stable", "canary")),
+        "books/api",
+        "books/api-preview",
     ],
     "intentions": {"stock": ["till"], "back": ["front"], "store": ["caller"], "http-store": ["caller"]},
 }

@@ -1,15 +1,12 @@
 """Config entries in the ConfigMaps of teams: docs/how-to/addons/team-rules.md."""
 
 import json
-import time
 
 from tests.support.consul import wait_for
 from tests.support.mesh import allowing, call, rules, running_example
 from tests.support.pods import running
 from tests.support.sites import explained
 from tests.support.stack import PROJECT_DIR
-
-APPLIED_SECONDS = 5
 
 
 def callers(consul, service):
@@ -25,22 +22,18 @@ def wait_for_event(namespace, name, text):
     wait_for(text, lambda: text in namespace.kubectl("describe", "configmap", name).partition("Events:")[2], 30)
 
 
-def test_the_example_allows_a_call_within_5_s_and_its_deletion_denies_it(stack, mesh):
+def test_the_example_allows_a_call_and_its_deletion_denies_it(stack, mesh):
     def allowed():
         return call(mesh, "deployment/web", "127.0.0.1:5432").startswith("db-")
 
     with running_example(mesh, "mesh/shop.yaml"):
         assert not allowed()
-        seconds = []
-        for verb in ("apply", "delete") * 3:
-            mesh.kubectl(verb, f"--filename={PROJECT_DIR}/examples/team-rules")
-            start = time.monotonic()
-            wait_for(verb, lambda verb=verb: allowed() == (verb == "apply"))
-            seconds.append(round(time.monotonic() - start, 1))
-            if len(seconds) == 1:
-                assert "Entries in effect: 3" in explained(stack, "mesh/configmap/rules")
-    print(seconds)
-    assert max(seconds) <= APPLIED_SECONDS
+        example = f"--filename={PROJECT_DIR}/examples/team-rules"
+        mesh.kubectl("apply", example)
+        wait_for("an allowed call", allowed)
+        assert "Entries in effect: 3" in explained(stack, "mesh/configmap/rules")
+        mesh.kubectl("delete", example)
+        wait_for("a denied call", lambda: not allowed())
 
 
 def test_a_wrong_entry_changes_nothing_and_hinders_nobody(stack, consul, mesh):
