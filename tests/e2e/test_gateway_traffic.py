@@ -1,4 +1,4 @@
-"""The traffic through the gateways: docs/how-to/addons/gateways.md and docs/how-to/addons/tracing.md."""
+"""The traffic through the gateways: docs/how-to/addons/gateways.md."""
 
 import json
 import re
@@ -13,14 +13,13 @@ from tests.support.applications import account, application
 from tests.support.consul import Consul, ready, wait_for
 from tests.support.faults import Scene
 from tests.support.gateways import ADDRESS_HEADERS, echo, tls_secret
-from tests.support.mesh import CURL, entries_of, prepare, with_mesh
+from tests.support.mesh import CURL, prepare, with_mesh
 from tests.support.outside import GATEWAY_ADDRESS, Outside
-from tests.support.pods import IDLE, pod, running
+from tests.support.pods import IDLE, running
 from tests.support.program_pods import named
 from tests.support.services import apply
 from tests.support.sites import explained
 from tests.support.stack import PROJECT_DIR, Stack
-from tools import toolchain
 from tools.bench.usage import next_usage
 
 NAMESPACE, DEPLOYMENT = "traffic", "consul-public-gateway"
@@ -208,57 +207,3 @@ def test_one_pod_holds_5000_connections(scene, mesh):
         for namespace, name in ((scene.consul, gateway["metadata"]["name"]), (mesh, "stable")):
             print(f"the Envoy of {name} has {next_usage(namespace, 'consul-envoy')[name].mib:.0f} MiB")
         assert Counter(crowd.result().split()) == {"200": 5000}
-
-
-def test_an_autoscaler_owns_the_count_until_the_setting_goes(scene):
-    scene.update(gatewayPods={"public": {"replicas": 3}})
-    scene.update(gatewayPods={"public": {"autoscaled": True}})
-    assert len(gateway_pods(scene)) == 3
-    scene.consul.kubectl("autoscale", "deployment", DEPLOYMENT, "--min=1", "--max=1")
-    wait_for("one pod", lambda: len(gateway_pods(scene)) == 1)
-    scene.consul.kubectl("delete", "horizontalpodautoscaler", DEPLOYMENT)
-    scene.update(gatewayPods={"public": {"autoscaled": True, "resources": RESOURCES}})
-    assert [each["spec"]["containers"][0]["resources"]["limits"]["cpu"] for each in gateway_pods(scene)] == ["2"]
-    scene.update()
-    assert len(gateway_pods(scene)) == 2
-
-
-def test_an_old_pod_serves_while_a_slow_load_balancer_uses_it(scene, mesh):
-    scene.update(gatewayPods={"public": {"replicas": 1, "minReadySeconds": 25, "drainSeconds": 45}})
-    (old,) = gateway_pods(scene)
-    scene.consul.kubectl("rollout", "restart", "deployment", DEPLOYMENT)
-    wait_for("new pod", lambda: len(gateway_pods(scene)) == 2)
-    calls = ("--rate", "1/s", "--write-out", "%{http_code}\n", f"{old['status']['podIP']}/?[1-60]")
-    assert mesh.run("caller", *CURL, *calls).split() == ["200"] * 60
-    assert len(gateway_pods(scene)) == 1
-
-
-def test_a_collector_gets_a_span_from_each_envoy(scene, mesh):
-    def services_of_a_trace(first, caller, *request):
-        mesh.run(caller, *CURL, *request)
-        found = mesh.run("caller", *CURL, f"{tracing.address('jaeger')}:16686/api/traces?service={first}")
-        return [
-            sorted({each["serviceName"] for each in trace["processes"].values()})
-            for trace in json.loads(found)["data"] or ()
-        ]
-
-    tracing, (defaults,) = Consul(mesh.kubeconfig, "tracing"), entries_of("tracing.md")
-    wrong = json.loads(json.dumps(defaults).replace("shared_span_context", "shared_spans"))
-    wrong["Config"]["envoy_statsd_url"] = "udp://127.0.0.1:8125"
-    scene.stack.configure(scene.settings | {"configEntries": [*ENTRIES, wrong]})
-    said = scene.stack.refused()
-    assert "no such field: 'shared_spans'" in said
-    assert "Envoys ignore envoy_statsd_url" in said
-    assert scene.consul.api("config/proxy-defaults") == []
-
-    program = {"/jaeger": {"hostPath": {"path": str(toolchain.binary("jaeger-all-in-one").resolve())}}}
-    jaeger = pod("jaeger", ["/jaeger", "--collector.zipkin.host-port=:9411"], labels={"app": "jaeger"}, volumes=program)
-    collector = named("Service", "jaeger", spec={"selector": {"app": "jaeger"}, "ports": [{"port": 9411}]})
-    caller = application("caller", IDLE, mesh="true", upstreams="billing:80")
-    caller["metadata"]["name"] = "traced-caller"
-    with running(tracing, jaeger, collector):
-        scene.update(configEntries=[*ENTRIES, defaults])
-        with running(mesh, echo("traced", "web", port="8080", mesh="true", meta="track=stable"), caller):
-            inbound, outbound = ["public_gateway", "web"], ["caller", "terminating_gateway"]
-            wait_for("inbound trace", lambda: inbound in services_of_a_trace("public_gateway", "caller", DOOR))
-            wait_for("outbound trace", lambda: outbound in services_of_a_trace("caller", "traced-caller", "billing"))

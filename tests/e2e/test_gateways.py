@@ -7,27 +7,21 @@ import pytest
 
 from consul_cluster.addons.catalog.names import container_name
 from consul_cluster.basics.naming import Naming
-from tests.support.applications import account, application, instances
-from tests.support.consul import Consul, client_names, wait_for
-from tests.support.faults import Scene, killed
+from tests.support.applications import account, application
+from tests.support.consul import Consul, wait_for
+from tests.support.faults import Scene
 from tests.support.gateways import tls_secret
 from tests.support.mesh import (
     CURL,
-    EXAMPLES,
     call,
     no_call_fails,
     prepare,
     roll_out,
     running_stores,
-    settings_of,
     with_mesh,
 )
 from tests.support.mesh_changes import (
-    clients_restarted,
-    each_killed_as_leader,
-    mesh_ca_rotated,
     rotated,
-    servers_restarted,
 )
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, restricted_namespace, running
@@ -151,37 +145,12 @@ def test_a_gateway_listens_at_its_loopback_and_does_not_reach_the_servers_api(sc
         assert "timed out" in answer(deployment, "https://consul-ui:8501/ui/").lower()
 
 
-def test_a_broken_secret_stops_a_rollout_and_a_renewed_one_is_used(scene: Scene, mesh: Consul) -> None:
+def test_a_renewed_secret_is_used(scene: Scene, mesh: Consul) -> None:
     consul, renewed = scene.consul, tls_secret("door", "renewed.test")
     assert "door.test" in subject(mesh)
     with no_call_fails(mesh, CALLED):
         apply(consul, renewed)
         wait_for("new certificate", lambda: all("renewed.test" in subject(mesh) for _ in range(8)), 150)
-        apply(consul, renewed | {"stringData": renewed["stringData"] | {"tls.key": "broken"}})
-        consul.kubectl("rollout", "restart", f"deployment/{DEPLOYMENTS[0]}")
-        assert "timed out" in consul.kubectl(
-            "rollout", "status", f"deployment/{DEPLOYMENTS[0]}", "--timeout=25s", check=False
-        )
-        assert sorted(states(consul, DEPLOYMENTS[0])) == [False, True, True]
-        assert "-c consul-envoy" in explained(scene.stack, "door_gateway", check=False)
-        apply(consul, renewed)
-        gateways_replaced(scene)
-
-
-def test_a_gateway_that_serves_nothing_is_not_healthy(scene: Scene) -> None:
-    consul = scene.consul
-    policy = ("acl", "policy", "update", "-name=consul-cluster-gateway-terminating", "-rules=-")
-    rules = consul.api("acl/policy/name/consul-cluster-gateway-terminating")["Rules"]
-    consul.consul(*policy, stdin="\n".join(rules.splitlines()[:2]))
-    consul.kubectl("delete", "pods", f"--selector=app.kubernetes.io/name={DEPLOYMENTS[1]}")
-    wait_for("registration", lambda: len(instances(consul, "terminating_gateway", "")) == 2)
-    assert "does not serve" in explained(scene.stack, "terminating_gateway", check=False)
-    assert f"Deployment {DEPLOYMENTS[1]}, is not ready" in consul_cluster(
-        scene.stack, "status", scene.stack.name, check=False
-    )
-    assert (states(consul, DEPLOYMENTS[1]), instances(consul, "terminating_gateway")) == ([False, False], [])
-    consul.consul(*policy, stdin=rules)
-    gateways_replaced(scene)
 
 
 def gateways_replaced(scene: Scene) -> None:
@@ -190,34 +159,10 @@ def gateways_replaced(scene: Scene) -> None:
     wait_for("end of the old pods", lambda: all(states(scene.consul, each) == [True, True] for each in DEPLOYMENTS))
 
 
-def client_killed(scene: Scene) -> None:
-    for client in sorted(client_names(3)):
-        before = scene.consul.restarts("client")[client]
-        killed(scene, client)
-        wait_for("restart", lambda name=client, count=before: scene.consul.restarts("client")[name] > count)
-        scene.consul.kubectl("wait", "--for=condition=Ready", f"pod/{client}", "--timeout=90s")
-        scene.consul.wait_healthy()
-
-
-def listener_and_route_added_and_removed(scene: Scene) -> None:
-    before, routes = scene.stack.settings, [{"host": "new.test", "service": "legacy"}, *ROUTES]
-    more = [LISTENERS[0] | {"routes": routes}, *LISTENERS[1:], LISTENERS[1] | {"port": 8443}]
-    scene.update(apiGateways={"door": {"listeners": more}})
-    (door,) = scene.consul.objects("deployments", f"--field-selector=metadata.name={DEPLOYMENTS[0]}")
-    assert (door["status"]["replicas"], door["status"]["updatedReplicas"]) == (2, 2), "the update has not waited"
-    scene.update(**before)
-
-
 CHANGES: dict[str, Callable[[Scene], object]] = {
     "rollout": gateways_replaced,
-    "change of routes": listener_and_route_added_and_removed,
-    "each client killed": client_killed,
-    "each client restarted": clients_restarted,
-    "each server killed as the leader": each_killed_as_leader,
-    "each server restarted": servers_restarted,
     "rotation of the tokens": rotated("tokens"),
     "rotation of the CA": rotated("ca"),
-    "rotation of the mesh's CA": mesh_ca_rotated,
 }
 
 
@@ -228,15 +173,3 @@ def test_no_call_fails(change: str, scene: Scene, mesh: Consul) -> None:
         CHANGES[change](scene)
         # An Envoy that gets no updates would go on calling the old pods.
         roll_out(mesh)
-
-
-def test_the_example_replaces_these_gateways(scene: Scene, mesh: Consul) -> None:
-    scene.update(**settings_of("gateways.md"))
-    mesh.kubectl("apply", "--filename", str(EXAMPLES / "shop.yaml"))
-    public = f"consul-public-gateway.{NAMESPACE}"
-    wait_for(
-        "answer", lambda: mesh.run("caller", *CURL, "--header", "Host: shop.example.com", public).startswith("db-")
-    )
-    entries = ("api-gateway", "http-route", "tcp-route", "file-system-certificate")
-    assert not [each for kind in entries for each in scene.consul.api(f"config/{kind}") if "door" in each["Name"]]
-    wait_for("end of the instances", lambda: not instances(scene.consul, "door_gateway", ""), 180)

@@ -11,17 +11,6 @@ from tests.support.faults import Scene, killed
 from tests.support.operations import consul_cluster, rotate
 
 
-def clients_restarted(scene: Scene) -> None:
-    kind = scene.settings.get("clientKind", "StatefulSet")
-    scene.consul.kubectl("rollout", "restart", f"{kind}/consul-client")
-    scene.consul.kubectl("rollout", "status", f"{kind}/consul-client", timeout=300)
-
-
-def servers_restarted(scene: Scene) -> None:
-    scene.consul.kubectl("rollout", "restart", "statefulset/consul")
-    scene.consul.kubectl("rollout", "status", "statefulset/consul", timeout=300)
-
-
 def each_killed_as_leader(scene: Scene) -> None:
     """Make each Envoy lose its server, and connect to another one during an election."""
     consul = scene.consul

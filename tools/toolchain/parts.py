@@ -308,7 +308,6 @@ PROGRAMS = (
         cpu_seconds=40,
     ),
     DebianPart("haproxy", makes=("haproxy",), packages=("haproxy",), closure=True, without=("libc6",)),
-    CondaPart("jaeger", makes=("jaeger-all-in-one",)),
     CondaPart("traefik"),
     CondaPart("vault"),
     ModuleFilesPart(
