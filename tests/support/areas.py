@@ -13,7 +13,7 @@ DEPTHS = {
     "mission": "what `make test` runs",
     "gate": "what CI runs after `make test`",
     "full": "every feature in depth",
-    "deep": "long outages, killed rotations, a second Kubernetes, and the emulated machine",
+    "deep": "a long outage, a killed rotation, a second Kubernetes, and the emulated machine",
 }
 
 

@@ -59,10 +59,10 @@ def outdated(consul: Consul, stack: Stack) -> list[str]:
     return [at for at, item in served(consul).items() if item != current["client" if "client" in at else "server"]]
 
 
-def shorten(stack: Stack, consul: Consul, end: datetime, *, ca: bool = False) -> None:
-    """Replace the certificates with others that expire at `end`, as if most of their validity had passed.
+def shorten(stack: Stack, consul: Consul, end: datetime) -> None:
+    """Replace the CA and the certificates with others that expire at `end`, as if their validity had nearly passed.
 
-    This changes the stack's state and the cluster's Secrets. With `ca`, replace the CA certificate too. The keys stay.
+    This changes the stack's state and the cluster's Secrets. The keys stay.
     """
     text = stack.pulumi("stack", "export", "--show-secrets").stdout
     exported = json.loads(text)
@@ -72,7 +72,7 @@ def shorten(stack: Stack, consul: Consul, end: datetime, *, ca: bool = False) ->
     (key,) = (
         item["outputs"]["privateKeyPem"] for item in _of_type(resources, _KEY) if item["urn"].endswith(f"::{ca_name}")
     )
-    for item in [*(authorities if ca else []), *leaves]:
+    for item in [*authorities, *leaves]:
         before: str = item["outputs"]["certPem"]
         after = _signed_again(before, json.loads(key["plaintext"]), end)
         # The state has each certificate as JSON text, also without its last line break, and in base64.

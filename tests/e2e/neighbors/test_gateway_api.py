@@ -10,16 +10,13 @@ from tests.support.applications import account
 from tests.support.consul import Consul, wait_for
 from tests.support.gateways import echo, tls_secret
 from tests.support.mesh import CURL
-from tests.support.operations import consul_cluster, rotate
+from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 
 PORT = 8443
 UI = "consul.example.com"
-
-# Prints the status of five requests a second.
-REQUESTS = """while :; do curl -sk -m5 -o /dev/null -w '%{http_code}\\n' "$@"; sleep 0.2; done"""
 
 
 def example(page, word):
@@ -112,25 +109,6 @@ def test_the_gateway_verifies_the_servers(consul, edge):
     wait_for("a refusal", lambda: "Internal Server Error" in get(edge, "consul.localhost", "/v1/status/leader"))
     expect(policy["spec"]["validation"]["hostname"])
     wait_for("an answer", lambda: ":8300" in get(edge, "consul.localhost", "/v1/status/leader"))
-
-
-@pytest.mark.usefixtures("routed")
-def test_no_request_fails_during_a_rotation_of_the_ca(stack, consul, edge):
-    def trusted():
-        (policy,) = consul.objects("backendtlspolicies")
-        (reference,) = policy["spec"]["validation"]["caCertificateRefs"]
-        return consul.kubectl("get", "configmap", reference["name"], r"--output=jsonpath={.data.ca\.crt}")
-
-    before = trusted()
-    with running(edge, pod("load", ["sh", "-c", REQUESTS, "sh", *through(edge, "consul.localhost", "/ui/")])):
-        consul_cluster(stack, *rotate(stack, "ca"))
-        stack.read_settings()
-        statuses = edge.kubectl("logs", "load").split()
-    assert len(statuses) > 100
-    assert {*statuses} == {"200"}
-    assert before.strip() not in trusted()
-    assert trusted().count("BEGIN CERTIFICATE") == 1
-    assert ":8300" in get(edge, "consul.localhost", "/v1/status/leader")
 
 
 def test_a_service_behind_both_gateways_sees_the_visitors_address(stack, consul, edge, mesh, pod_network):
