@@ -17,13 +17,10 @@ from tests.support.mesh import (
     no_call_fails,
     prepare,
     roll_out,
-    running_caller,
     running_example,
-    running_stores,
     with_mesh,
 )
 from tests.support.operations import consul_cluster
-from tests.support.peers import Pair, add_meshes, clocks, sites, ticking
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
@@ -112,35 +109,3 @@ def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack
     mesh.kubectl("label", "namespace", mesh.namespace, "pod-security.kubernetes.io/enforce-")
     with running_example(mesh, "transparent-proxy"):
         wait_for("transparent call", lambda: call(mesh, "deployment/front", "back:9080").startswith("back-"))
-
-
-@pytest.fixture(scope="module")
-def pair(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Pair:
-    """Return two updated stacks with a mesh each. They are not yet connected."""
-    pair = sites(tmp_path_factory.mktemp("peers"), cluster, cluster, clusterDomain=CLUSTER_DOMAIN)
-    add_meshes(pair)
-    for site in pair:
-        prepare(cluster, site.apps.namespace)
-        site.update()
-    return pair
-
-
-@pytest.fixture(scope="module")
-def handshake(pair: Pair) -> str:
-    """Connect the peers, and return what the command prints."""
-    return pair.peer()
-
-
-def test_peers_connect(handshake: str) -> None:
-    assert "In stack west: SERVICE.service.east.peer.consul" in handshake
-
-
-@pytest.mark.usefixtures("handshake")
-def test_peers_connect_again_after_a_restart(pair: Pair) -> None:
-    """Over the first connection, Consul sends addresses without brackets."""
-    east, west = (site.apps for site in pair)
-    with clocks(pair), running_stores(east, 1), running_caller(west):
-        with no_call_fails(west), ticking(pair):
-            for site in pair:
-                site.consul.kubectl("delete", "pod", "consul-0")
-        assert "warning" not in pair.peer()

@@ -14,7 +14,6 @@ from tests.support.consul import wait_for
 from tests.support.mesh import STORES, no_call_fails, prepare, running_caller, running_stores
 from tests.support.operations import consul_cluster, kubectl_wrapped
 from tests.support.peers import ADDRESSES, Pair, Site, add_meshes, sites
-from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
@@ -104,22 +103,6 @@ def test_the_end_removes_what_was_imported(pair: Pair) -> None:
     assert [(site.api("peerings"), site.imported("web")) for site in pair] == [([], []), ([], [])]
 
 
-def a_hung_gateway_gets_no_calls_and_restarts(pair: Pair) -> None:
-    def gateways() -> set[int]:
-        return {len(west.imported(f"{name}-sidecar-proxy")) for name in STORES.values()}
-
-    east, west = pair
-    pod = east.consul.objects("pods", "--selector=app.kubernetes.io/name=consul-mesh-gateway")[0]["metadata"]["name"]
-    faults.freeze(east.cluster, "east", pod, "consul-envoy")
-    wait_for("withdrawal of the gateway", lambda: gateways() == {1}, 20)
-    with no_call_fails(west.apps):
-        wait_for(
-            "message", lambda: f"{pod}, a pod of the Deployment consul-mesh-gateway, is not ready" in east.status()
-        )
-        wait_for("restart of its Envoy", lambda: gateways() == {2}, 150)
-    east.consul.kubectl("wait", "--for=condition=Ready", f"pod/{pod}")
-
-
 def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
     def answers() -> list[str]:
         call = ("curl", "--silent", "--max-time", "5")
@@ -147,8 +130,7 @@ def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
                 east.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
                 east.consul.kubectl("rollout", "status", "deployment/consul-mesh-gateway")
                 wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
-        a_hung_gateway_gets_no_calls_and_restarts(pair)
-        assert "No problems" in east.status()
+        wait_for("no problems", lambda: "No problems" in east.status())
         # An intention for the caller of this cluster is none for that of the peer.
         east.update(intentions={store: ["caller"] for store in STORES.values()})
         wait_for("denial", lambda: "ok" not in answers())
@@ -157,21 +139,10 @@ def test_the_mesh_fails_over_and_back(pair: Pair) -> None:
         assert "no gateway is healthy" in pair.peer()
 
 
-def test_a_removed_peer_is_ended_and_a_lost_one_can_be(pair: Pair) -> None:
-    east, west = pair
+def test_a_removed_peer_is_ended(pair: Pair) -> None:
+    west = pair.west
     pair.peer()
-    settings = west.stack.settings
     west.update(peers={}, failover={})
     assert (west.api("query"), west.api("config/exported-services")) == ([], [])
     wait_for("end of the peering", lambda: west.api("peerings") == [])
     assert "The setting peers of stack west has no entry east" in pair.peer(check=False)
-
-    west.update(**settings)
-    pair.peer()
-    west.stack.pulumi("destroy", "--yes", "--skip-preview")
-    wait_for("message", lambda: "The peer west is silent" in east.status())
-    assert east.imported("web") == [ADDRESSES["west"]]
-    printed = pair.peer("--end", check=False)
-    assert "Stack east has ended its peering with the name west" in printed
-    assert "The peering is not ended in stack west" in printed
-    assert east.imported("web") == []

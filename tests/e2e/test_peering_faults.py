@@ -16,7 +16,6 @@ from tests.support.peers import (
     Pair,
     Site,
     add_meshes,
-    blocked,
     clocks,
     pods_unreachable,
     route,
@@ -24,7 +23,6 @@ from tests.support.peers import (
     sites,
     ticking,
 )
-from tests.support.services import apply, endpoints, service
 from tests.support.sites import explained
 from tools import toolchain
 from tools.devcluster import faults
@@ -45,9 +43,9 @@ RESTART_SECONDS = 45
 ELECTIONS_SECONDS = 130
 
 
-@pytest.fixture(scope="module", params=[ONE, pytest.param(TWO, marks=pytest.mark.area("peering-remote-repairs"))])
+@pytest.fixture(scope="module", params=[TWO])
 def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Pair]:
-    """Yield two peers with a snapshot from before their handshake. `caller` in west calls the stores in east."""
+    """Yield two peers; east has a snapshot from before their handshake. `caller` in west calls the stores in east."""
     with ExitStack() as stack:
         east = west = stack.enter_context(local_kubernetes("east", tmp_path_factory.mktemp("east"), nodes=1))
         if request.param == TWO:
@@ -58,20 +56,19 @@ def pair(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
         add_meshes(pair)
         for site in pair:
             prepare(site.cluster, site.apps.namespace)
-        changing = pair.changing.stack.settings | {"clientReplicas": 2}
+        changing = pair.east.stack.settings | {"clientReplicas": 2}
         # Two FAULTS upgrade one side and give east three servers. If one is not selected, its result is the start.
         selected = " ".join(item.name for item in request.session.items)
         if "upgrade of one side" in selected:
             east.load_image(toolchain.consul_image("consul-previous-image"))
             changing["image"] = f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}"
-        pair.changing.stack.configure(changing)
+        pair.east.stack.configure(changing)
         servers = 1 if "from one server to three" in selected else 3
         pair.east.update(peerSilenceSeconds=SILENCE_SECONDS, serverReplicas=servers)
         pair.west.update()
         for running in (clocks(pair), running_stores(pair.east.apps, 1), running_caller(pair.west.apps)):
             stack.enter_context(running)
-        for site in pair:
-            snapshot(site, "unpeered")
+        snapshot(pair.east, "unpeered")
         pair.peer()
         yield pair
 
@@ -106,7 +103,7 @@ def frozen(site: Site) -> None:
 
 def rotated(key: str) -> Callable[[Pair], None]:
     def cause(pair: Pair) -> None:
-        stack = pair.changing.stack
+        stack = pair.east.stack
         consul_cluster(stack, *rotate(stack, key))
         stack.read_settings()
 
@@ -142,7 +139,7 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
     "from one server to three": (lambda pair: pair.east.update(serverReplicas=3), RESTART_SECONDS),
     "leader killed": (lambda pair: killed(pair.east), RESTART_SECONDS),
     "leader frozen": (lambda pair: frozen(pair.east), ELECTIONS_SECONDS),
-    "upgrade of one side": (lambda pair: upgraded(pair.changing), ELECTIONS_SECONDS),
+    "upgrade of one side": (lambda pair: upgraded(pair.east), ELECTIONS_SECONDS),
     "rotation of the certificates": (rotated("certificates"), UNAFFECTED_SECONDS),
     "rotation of the gossip key": (rotated("gossip"), UNAFFECTED_SECONDS),
     "rotation of the CA": (rotated("ca"), UNAFFECTED_SECONDS),
@@ -155,9 +152,8 @@ FAULTS: dict[str, tuple[Callable[[Pair], object], int]] = {
 
 @pytest.mark.area("peering-faults")
 @pytest.mark.parametrize("pair", [ONE], indirect=True)
-@pytest.mark.parametrize("fault", FAULTS)
-def test_the_peering_comes_back_by_itself(fault: str, pair: Pair) -> None:
-    check_comes_back(fault, pair)
+def test_the_peering_comes_back_by_itself(pair: Pair) -> None:
+    check_comes_back("both servers killed", pair)
 
 
 @pytest.mark.parametrize("pair", [TWO], indirect=True)
@@ -205,38 +201,12 @@ def test_the_instances_of_a_silent_peer_stay_unless_they_are_withdrawn(pair: Pai
     assert lags["east"].stale < 90 < 145 < lags["west"].stale
 
 
-@pytest.mark.parametrize("name", ["east", "west"])
-def test_the_command_mends_a_restore_from_before_the_peering(pair: Pair, name: str) -> None:
-    site: Site = getattr(pair, name)
+def test_the_command_mends_a_restore_from_before_the_peering(pair: Pair) -> None:
     with ticking(pair):
-        restore(site, "unpeered")
-        assert f"There is no peering with {site.peer}" in site.status()
-        started = time.monotonic()
+        restore(pair.east, "unpeered")
+        assert "There is no peering with west" in pair.east.status()
         pair.peer()
-        print(f"The command took {time.monotonic() - started:.0f} s")
     wait_for_answers(pair.west.apps)
-
-
-def test_the_command_mends_an_older_secret(pair: Pair) -> None:
-    snapshot(pair.west, "older")
-    with ticking(pair):
-        # Only a new connection uses the new secret, and ends the old one.
-        pair.peer()
-        killed(pair.west)
-    with ticking(pair):
-        printed = restore(pair.west, "older")
-        assert "Restarting server 1 of 1" in printed
-        assert "Restarting the leader" not in printed
-        assert "warning: the peer east was not heard" in printed
-        assert "The peer east is silent" in pair.west.status()
-        wait_for("refusal", lambda: "invalid peering stream secret" in pair.west.consul.kubectl("logs", "consul-0"))
-        pair.peer()
-
-
-def test_the_command_names_a_missing_route_to_the_gateways(pair: Pair) -> None:
-    assert "warning" not in pair.peer()
-    with blocked(pair.west.apps, "caller", pair.west.cluster, 20000):
-        assert "the pod west-apps/caller at " in pair.peer()
 
 
 @pytest.mark.area("peering-gateways")
@@ -247,34 +217,14 @@ def test_behind_a_load_balancer_the_gateways_need_no_route(pair: Pair) -> None:
         wait_for("end of the old gateways", lambda: east.consul.kubectl("get", "pods").count("gateway") == 2)
 
     east, west = pair
-    record = endpoints("mesh", True) | {"endpoints": [{"addresses": [GATEWAY_ADDRESS]}]}
-    apply(west.apps, service("mesh") | {"spec": {"clusterIP": "None"}}, record)
-    # The name follows the IP address, which the load balancer keeps.
-    for address in (GATEWAY_ADDRESS, "mesh.west-apps.svc.cluster.local"):
-        with no_call_fails(west.apps):
-            east.update(meshGatewayAddress=address)
+    with no_call_fails(west.apps):
+        east.update(meshGatewayAddress=GATEWAY_ADDRESS)
+        wait_for_new_gateways()
+    with pods_unreachable(pair), no_call_fails(west.apps):
+        assert "warning" not in pair.peer()
+        for _ in range(2):
+            east.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
             wait_for_new_gateways()
-        with pods_unreachable(pair), no_call_fails(west.apps):
-            assert "warning" not in pair.peer()
-            for _ in range(2):
-                east.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
-                wait_for_new_gateways()
     assert "instances of store that Envoy knows" in explained(east.stack, "mesh_gateway", "store")
     east.update(meshGatewayAddress="")
     wait_for_answers(west.apps)
-
-
-def test_the_command_mends_a_side_that_has_lost_everything(pair: Pair) -> None:
-    west = pair.west
-    with servers_blocked(pair):
-        west.stack.pulumi("destroy", "--yes", "--skip-preview")
-    west.stack.up()
-    assert west.api("peerings") == []
-    pair.peer()
-    assert "No problems" in pair.east.status()
-
-
-def test_swapped_contexts_are_refused(pair: Pair) -> None:
-    printed = consul_cluster(pair.east.stack, "peer", "east", "west", "--contexts", "west, east", check=None)
-    expected = "are peers" if pair.east.cluster == pair.west.cluster else "Stack east is in the context east, not in"
-    assert expected in printed

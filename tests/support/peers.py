@@ -92,18 +92,13 @@ class Pair(NamedTuple):
     east: Site
     west: Site
 
-    @property
-    def changing(self) -> Site:
-        """Return the side whose keys and version the tests change: each layout has another one."""
-        return self.west if self.east.cluster == self.west.cluster else self.east
-
     def peer(self, *options: str, check: bool = True) -> str:
         """Run `consul-cluster peer`."""
         contexts = () if self.east.cluster == self.west.cluster else ("--contexts", "east,west")
         return consul_cluster(self.east.stack, "peer", "east", "west", *contexts, *options, check=check)
 
 
-def sites(folder: Path, east: LocalKubernetes, west: LocalKubernetes, **common: Any) -> Pair:
+def sites(folder: Path, east: LocalKubernetes, west: LocalKubernetes) -> Pair:
     """Return two stacks with a server and a client each, which export `web` and `tick`. They are not yet updated."""
     clusters = {"east": east, "west": west}
     made: list[Site] = []
@@ -123,7 +118,7 @@ def sites(folder: Path, east: LocalKubernetes, west: LocalKubernetes, **common: 
             "peers": {peer: where | {"exports": ["web", "tick"]}},
         }
         balanced = {"serverAddresses": SERVER_ADDRESSES} if east != west and name == "east" else {}
-        stack.configure(settings | balanced | common)
+        stack.configure(settings | balanced)
         made.append(Site(stack, clusters[name], peer))
     return Pair(*made)
 
