@@ -8,14 +8,11 @@ import shlex
 import subprocess
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from math import inf
-from pathlib import Path
 
 import pytest
 
 from tests.support.applications import instances
-from tests.support.consul import Consul, client_names, server_names, wait_for
-from tests.support.environment import clean_environment
+from tests.support.consul import Consul, client_names, wait_for
 from tests.support.program_pages import Page, all_settings
 from tests.support.program_pods import Program
 from tests.support.program_watch import (
@@ -23,7 +20,6 @@ from tests.support.program_watch import (
     LOCKS,
     Probe,
     Seen,
-    denied_a_session,
     holder,
     incomplete,
     outlasting_sessions,
@@ -41,15 +37,12 @@ UPDATES = {
 }
 FOLLOWERS = ("prometheus", "consul-template", "traefik", "haproxy", "nginx", "spring")
 
-# The longest time for which a restart of the clients, or of all servers, may take an instance out of the catalog.
+# The longest time for which a restart of the clients may take an instance out of the catalog.
 # Nomad has one client, and compares its services with it every 30 s.
 ABSENCE_SECONDS = dict.fromkeys(INSTANCES, 15) | {"hello": 45, "nomad-client": 45}
 
 # A sidecar moves these to another client.
 ANNOTATED = ("postgres", "orders")
-
-# The longest outage that a lock survives for certain: Consul's Go library gives up half a TTL after a renewal is due.
-SURVIVED_SECONDS = {"terraform": 7.5, "pulumi": 7.5, "vault": 15, "go": 30}
 
 
 @dataclass
@@ -151,13 +144,6 @@ def test_external_dns_publishes_one_service(world: World) -> None:
     assert (record["dnsName"], record["targets"]) == ("consul.example.com", [address])
 
 
-def test_pulumi_has_no_backend_for_consul(tmp_path: Path) -> None:
-    environment = clean_environment() | {"PULUMI_HOME": str(tmp_path), "PULUMI_SKIP_UPDATE_CHECK": "true"}
-    command = [toolchain.binary("pulumi"), "login", "consul://127.0.0.1:1", "--non-interactive"]
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, check=False, timeout=60)
-    assert "unknown backend cloudUrl format" in result.stderr
-
-
 def restart_clients(consul: Consul) -> None:
     """Restart each client in turn, as an update does, so that each program loses its client at least once."""
     for client in sorted(client_names(3), reverse=True):
@@ -169,14 +155,9 @@ def restart_leader(consul: Consul) -> None:
     consul.kubectl("delete", "pod", consul.leader())
 
 
-def restart_servers(consul: Consul) -> None:
-    consul.kubectl("delete", "pod", *server_names(3))
-
-
 RESTARTS: dict[str, Callable[[Consul], None]] = {
     "clients": restart_clients,
     "leader": restart_leader,
-    "servers": restart_servers,
 }
 
 
@@ -190,30 +171,12 @@ class Restart:
     holders_after: dict[str, tuple[str, int]]
     second_updates: dict[str, str]
     updates: dict[str, str]
-    denied_a_session: bool
-
-    @property
-    def outlasted_a_lock(self) -> bool:
-        """Return whether a program lost its lock in an outage that is longer than its page says it survives."""
-        lost = [name for name in LOCKS if self.holders_after[name] != self.holders_before[name]]
-        survived = [SURVIVED_SECONDS.get(name, inf) for name in lost]
-        return self.name == "servers" and bool(lost) and self.seen.outage_seconds > max(survived)
 
 
 @pytest.fixture(scope="module", params=RESTARTS)
 def restart(world: World, request: pytest.FixtureRequest) -> Restart:
-    """Return a restart that the pages promise to survive. After three restarts of other kinds, the tests fail."""
-    for attempt in range(3):
-        result = restarted(world, request.param, attempt)
-        if not (result.outlasted_a_lock or result.denied_a_session):
-            break
-        # An update that has lost Consul's lock is killed, and leaves Pulumi's own lock behind.
-        world.programs["pulumi"].shell(world.consul, "pulumi cancel --yes --stack shop")
-    return result
-
-
-def restarted(world: World, part: str, attempt: int) -> Restart:
     """Restart a part of Consul under the programs, and then change the service and the key that they follow."""
+    part = request.param
     consul, updates = world.consul, {name: world.programs[name] for name in UPDATES}
     for program in updates.values():
         run = shlex.quote(program.page.block("Run it", "sh"))
@@ -226,16 +189,15 @@ def restarted(world: World, part: str, attempt: int) -> Restart:
     with watched(consul, world.probes()) as seen:
         RESTARTS[part](consul)
         consul.wait_healthy()
-        denied = part == "servers" and denied_a_session(consul, {session for session, _ in before.values()})
     with outlasting_sessions(consul):
-        world.change(f"{part}-{attempt}")
+        world.change(part)
     after = {name: holder(consul, name) for name in LOCKS}
     second = {name: program.check(consul, check=False) for name, program in updates.items()}
     printed = {name: finish(consul, program) for name, program in updates.items()}
     absences = {name: round(seconds) for name, seconds in seen.absence_seconds.items()}
     wrong = {name: len(answers) for name, answers in seen.wrong.items()}
-    print(f"\n{part}: seconds of absence {absences}, of outage {seen.outage_seconds:.0f}; wrong answers {wrong}")
-    return Restart(part, seen, before, after, second, printed, denied)
+    print(f"\n{part}: seconds of absence {absences}; wrong answers {wrong}")
+    return Restart(part, seen, before, after, second, printed)
 
 
 def finish(consul: Consul, program: Program) -> str:

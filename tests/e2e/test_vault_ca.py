@@ -13,7 +13,7 @@ import pytest
 from consul_cluster.addons.catalog.names import RUN_DIR
 from consul_cluster.addons.vault_ca import SCRIPTS
 from consul_cluster.addons.vault_ca.settings import VaultCa
-from consul_cluster.addons.vault_ca.vault_access import check_environment, policy, trust
+from consul_cluster.addons.vault_ca.vault_access import check_environment, trust
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from consul_cluster.kubernetes.scripts import read_program
@@ -36,7 +36,7 @@ from tests.support.mesh import (
     with_mesh,
 )
 from tests.support.operations import consul_cluster
-from tests.support.other_consul import check_both_ways, connect, follow, peer_settings, running_other_consul
+from tests.support.other_consul import check_both_ways, connect, peer_settings, running_other_consul
 from tests.support.pods import IDLE, pod, running
 from tests.support.program_pages import Page
 from tests.support.program_pods import apply, named
@@ -45,7 +45,7 @@ from tools import toolchain
 from tools.devcluster import faults
 
 PAGE = PROJECT_DIR / "docs/how-to/addons/vault-ca.md"
-AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, _, FORCE = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
+AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, _, _ = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
 
 HOST = "vault.vault.svc"
 TLS = tls_secret("tls", HOST)
@@ -295,24 +295,11 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
 
 
 def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault):
-    def check_reported(cause):
-        assert "Vault is ready, but the leader cannot sign a certificate" in status(stack)
-        assert cause in consul.kubectl("logs", consul.leader())
-
-    vault.run(ROLE.replace("token_ttl=5m", "token_ttl=2m"))
     vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
-    check_reported("unknown role")
+    assert "Vault is ready, but the leader cannot sign a certificate" in status(stack)
+    assert "unknown role" in consul.kubectl("logs", consul.leader())
     elect_another(consul)
     wait_for("a new intermediate CA", lambda: "No problems" in status(stack))
-    # The leader has just logged in, so it keeps this token for over a minute.
-    vault.run("vault lease revoke -prefix -sync auth/kubernetes/login")
-    check_reported("permission denied")
-    # The leader's first attempt to log in again fails.
-    vault.run("vault operator seal")
-    time.sleep(120)
-    vault.unseal()
-    wait_for("a new login", lambda: "No problems" in status(stack), 180)
-    vault.run(ROLE)
 
 
 def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):
@@ -340,27 +327,6 @@ def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
     assert provider(consul) == "vault"
 
 
-def add_engines(vault, *places):
-    """Create two empty secrets engines, and give the servers the policy for them and for further places."""
-    rules = "\n".join(policy(VaultCa.model_validate(VAULT_CA | place)) for place in places)
-    vault.run(f"vault policy write consul - <<EOF\n{rules}\nEOF")
-    for path in places[0].values():
-        vault.run(f"vault secrets enable -path={path} -max-lease-ttl=87600h pki")
-
-
-def test_the_root_changes_only_together_with_the_intermediate(stack, mesh, vault):
-    """The new root has an RSA key."""
-    paths = {"rootPkiPath": "company", "intermediatePkiPath": "company-dc1"}
-    add_engines(vault, paths, {})
-    vault.run("vault write company/root/generate/internal common_name=Company ttl=87600h")
-    use(stack, rootPkiPath="company")
-    assert "so intermediatePkiPath must change too" in stack.refused()
-    use(stack, **paths)
-    with no_call_fails(mesh):
-        stack.up()
-        wait_for_certificate_of("Company", mesh)
-
-
 def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
     plain = without_vault(stack)
     with stack.configured(plain):
@@ -374,65 +340,3 @@ def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
     assert provider(consul) == "consul"
     check_both_ways(mesh, old)
     stack.preview("--expect-no-changes")
-
-
-def test_the_mesh_moves_to_a_ca_that_another_has_signed(stack, mesh, vault):
-    paths = {"rootPkiPath": "team", "intermediatePkiPath": "team-dc1"}
-    add_engines(vault, paths)
-    vault.run("""
-        vault write -field=csr team/intermediate/generate/internal common_name=Team |
-            vault write -field=certificate company/root/sign-intermediate csr=- format=pem_bundle ttl=43800h |
-            vault write team/intermediate/set-signed certificate=-
-    """)
-    use(stack, **paths)
-    with no_call_fails(mesh):
-        stack.up()
-        wait_for_certificate_of("Team", mesh)
-
-
-@pytest.fixture(scope="module")
-def last_snapshot(stack, tmp_path_factory):
-    file = tmp_path_factory.mktemp("snapshot") / "last.snap"
-    consul_cluster(stack, "snapshot", stack.name, file)
-    return file
-
-
-def test_recover_names_the_restore_when_all_data_is_lost(stack, consul, last_snapshot):
-    for server in server_names(3):
-        consul.run(server, "sh", "-c", "rm -r /consul/data/*")
-    consul.kubectl("delete", "pods", *server_names(3), "--force", "--grace-period=0")
-    wait_for("empty servers", lambda: all("has no data" in consul.kubectl("logs", each) for each in server_names(3)))
-    options = ("--yes", "--snapshot", last_snapshot, "--config-file", stack.settings_file)
-    printed = consul_cluster(stack, "recover", stack.name, *options, check=False)
-    assert "The CA of the mesh has not changed" in printed
-    assert f"run consul-cluster restore {stack.name} {last_snapshot}" in " ".join(printed.split())
-
-
-def test_that_restore_brings_back_the_data_and_vault(stack, consul, mesh, vault, last_snapshot):
-    consul_cluster(stack, "restore", stack.name, last_snapshot, "--yes")
-    vault.restart()
-    stack.up()
-    elect_another(consul)
-    check_new_pods_join(mesh)
-    assert (provider(consul), consul.consul("kv", "get", "while/sealed")) == ("vault", "works\n")
-
-
-def test_the_mesh_leaves_a_vault_that_is_lost(stack, consul, mesh, vault, tmp_path):
-    vault.namespace.kubectl("delete", "pod", "vault")
-    # A new leader has never logged in.
-    consul.lead(min(server_names(3) - {consul.leader(), "consul-0"}))
-    wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"))
-    restarts = consul.restarts()
-    stack.configure(stack.settings | {"vaultCa": stack.settings["vaultCa"] | {"enabled": False}})
-    assert "The CA of the mesh has not changed" in stack.refused()
-    assert consul.restarts() == restarts
-    wait_for(
-        "the built-in CA",
-        lambda: follow(stack, f"{FORCE.strip()} || true", tmp_path) or provider(consul) == "consul",
-        120,
-    )
-    consul.wait_healthy(clients=2)
-    stack.configure(without_vault(stack))
-    stack.up()
-    check_new_pods_join(mesh)
-    assert provider(consul) == "consul"

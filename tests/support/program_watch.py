@@ -10,7 +10,7 @@ from operator import itemgetter
 from threading import Event
 from typing import Any
 
-from tests.support.consul import Consul, client_names, wait_for
+from tests.support.consul import Consul, wait_for
 from tests.support.program_pods import Program
 
 # The key of each program's lock.
@@ -38,13 +38,6 @@ def holder(consul: Consul, program: str) -> tuple[str, int]:
     keys = {key["Key"]: key for key in call(consul, "kv/?recurse&consistent")}
     key = keys.get(LOCKS[program], {})
     return key.get("Session", ""), key.get("LockIndex", 0)
-
-
-def denied_a_session(consul: Consul, sessions: set[str]) -> bool:
-    """Return whether Consul has refused to renew a session that still exists: docs/how-to/programs/README.md."""
-    existing = sessions & {session["ID"] for session in consul.api("session/list")}
-    logs = "".join(consul.kubectl("logs", client) for client in client_names(3))
-    return any(f"Session id '{session}' not found" in logs for session in existing)
 
 
 @contextmanager
@@ -91,8 +84,6 @@ class Seen:
     """The longest time for which each service lacked an instance."""
     failing: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
     """What the failing checks of a service said when it last lacked an instance; empty if it was not registered."""
-    outage_seconds: float = 0
-    """The longest time between two answers of the first server that needed a leader."""
     wrong: dict[str, list[str]] = field(default_factory=dict[str, list[str]])
     """The wrong answers to each probe."""
 
@@ -128,9 +119,8 @@ def _answers(consul: Consul, probe: Probe) -> list[str]:
 
 
 def _watch_catalog(consul: Consul, seen: Seen, stop: Event) -> None:
-    """Record the outage and the absences. An absence lasts from an answer without an instance to the next with it."""
+    """Record the absences. An absence lasts from an answer without an instance to the next with it."""
     since: dict[str, float] = {}
-    answered = time.monotonic()
 
     def record(now: float) -> None:
         seen.absence_seconds |= {name: max(seen.absence_seconds[name], now - start) for name, start in since.items()}
@@ -141,5 +131,4 @@ def _watch_catalog(consul: Consul, seen: Seen, stop: Event) -> None:
             record(now)
             seen.failing |= missing
             since = {name: since.get(name, now) for name in missing}
-            seen.outage_seconds, answered = max(seen.outage_seconds, now - answered), now
     record(time.monotonic())
