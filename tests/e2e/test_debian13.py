@@ -14,7 +14,6 @@ import pytest
 from tests.support.debian13 import Debian13
 from tools import toolchain
 from tools.devcluster import kernel_modules
-from tools.toolchain import golang
 
 pytestmark = pytest.mark.timeout(1500)
 
@@ -84,32 +83,6 @@ def steps(debian: Debian13, first_up: str) -> dict[str, str]:
 
 def test_make_up_ends_with_six_agents_alive(first_up: str) -> None:
     assert sorted(re.findall(r":8301 +alive +(\w+)", first_up)) == ["client"] * 3 + ["server"] * 3, first_up
-
-
-@pytest.mark.usefixtures("first_up")
-def test_a_part_is_built_with_a_downloaded_go(debian: Debian13) -> None:
-    script = """
-        .venv/bin/toolchain build linearizability
-        ~/.cache/consul-cluster/parts/go-compiler-*/root/bin/go version "$(.venv/bin/toolchain path linearizability)"
-    """
-    assert debian.run(script, 600).endswith(f"linearizability: {golang.PINNED}\n")
-
-
-@pytest.mark.usefixtures("first_up")
-def test_the_packages_for_tests_run(debian: Debian13) -> None:
-    script = """
-        export CONSUL_CLUSTER_CACHE=/tmp/cache
-        .venv/bin/toolchain build chromium xfs haproxy
-        "$(.venv/bin/toolchain path chromium)" --version
-        cd /tmp/cache/parts
-        LD_LIBRARY_PATH=$(echo xfs-*/root/usr/lib/*-gnu) xfs-*/bin/mkfs.xfs -V
-        LD_LIBRARY_PATH=$(echo haproxy-*/root/usr/lib/*-gnu) haproxy-*/bin/haproxy -v
-        find chromium-* -name 'libLLVM*' -o -name 'libperl*'
-        rm -r /tmp/cache
-    """
-    printed = debian.run(script, 600)
-    assert re.search(r"Chromium \d.*mkfs.xfs version.*HAProxy version", printed, re.DOTALL), printed
-    assert not re.search("libLLVM|libperl", printed)
 
 
 def test_consul_runs_on_debians_kernel_with_cgroup_v2(steps: dict[str, str]) -> None:

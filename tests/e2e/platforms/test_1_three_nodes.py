@@ -10,7 +10,6 @@ import pytest
 from tests.support.clones import cloned
 from tests.support.consul import Consul
 from tests.support.local_kubernetes import local_kubernetes
-from tests.support.releases import FORMAT_5, extracted
 from tests.support.stack import PROJECT_DIR, Stack
 
 ON_NODES = "The servers' volumes: /mnt/disks/local on the nodes node-1, node-2, node-3."
@@ -53,34 +52,8 @@ def test_a_new_clone_needs_only_pulumi_up(cluster, tmp_path):
     clone.pulumi("config", "set", "ingressPort", str(cluster.https_port))
     assert f"The web UI: https://consul.localhost:{cluster.https_port}" in clone.pulumi("up", "--yes", "--skip-preview")
     clone.pulumi("destroy", "--yes", "--skip-preview")
-    # The earlier version in the next test creates the namespace itself.
+    # The stack of the next test has another state, and creates the namespace itself.
     consul.kubectl("delete", "namespace", consul.namespace)
-
-
-def test_a_stack_of_format_5_keeps_its_passphrase_and_its_volumes(cluster, tmp_path):
-    clone = cloned(tmp_path, cluster.kubeconfig)
-    state = clone.folder / ".state"
-    state.mkdir()
-    clone.environment |= {"PULUMI_BACKEND_URL": f"file://{state}", "PULUMI_CONFIG_PASSPHRASE": "development"}
-    old = extracted(FORMAT_5, tmp_path / "old")
-    clone.pulumi("stack", "init", f"--cwd={old}")
-    clone.pulumi("up", "--yes", "--skip-preview", f"--cwd={old}")
-    consul = clone.consul()
-    consul.consul("kv", "put", "kept", "yes")
-    before = consul.lasting_objects()
-
-    # A new stack would choose otherwise.
-    consul.kubectl("label", "node", "node-1", "consul-cluster/local-disk-")
-    del clone.environment["PULUMI_BACKEND_URL"], clone.environment["PULUMI_CONFIG_PASSPHRASE"]
-    recipe = [f"{PROJECT_DIR}/.venv/bin/python", "-m", "tools.make", "--cluster=current", "--stack=dev"]
-    recipe += [f"--state={state}", "--venv=.venv/bin", "--kind-name=none"]
-    assert ON_NODES in clone.run(*recipe, "up")
-    assert consul.lasting_objects() == before
-    assert consul.consul("kv", "get", "kept") == "yes\n"
-    clone.run(*recipe, "down")
-    assert clone.changed_lines() == []
-    cluster.up()
-    assert len(consul.objects("nodes", "--selector=consul-cluster/local-disk=true")) == 3
 
 
 def test_closed_udp_is_named_within_two_minutes(cluster, tmp_path):

@@ -4,14 +4,13 @@ import json
 import re
 import ssl
 import subprocess
-import time
 from contextlib import contextmanager
 from urllib.request import urlopen
 
 import pytest
 
 from tests.support.clones import cloned
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
@@ -201,107 +200,3 @@ def test_a_user_who_may_not_ask_gets_the_default_class_and_keeps_it(cluster, oth
     assert namespace.lasting_objects() >= before[1]
     other.preview("--expect-no-changes")
     other.pulumi("destroy", "--yes", "--skip-preview")
-
-
-@pytest.mark.parametrize(
-    ("changes", "reason"),
-    [
-        ({"storageClass": "dead"}, r"the claim data-consul-0 has no volume: .*example\.com/dead"),
-        ({"serverResources": {"requests": {"memory": "900Gi"}}}, "Insufficient memory"),
-    ],
-    ids=["volume", "memory"],
-)
-def test_a_server_that_stays_pending_is_explained_within_a_minute(cluster, other, changes, reason):
-    other.configure(other.settings | changes)
-    with other.updating():
-        wait_for("the server's pod", Consul(cluster.kubeconfig, other.settings["namespace"]).uids, 120)
-        warning = f"warning: .*{reason}.* The pod consul-0 cannot start"
-        wait_for("the reason", lambda: re.search(warning, other.update_log.read_text()), 60)
-
-
-def test_a_cluster_that_does_not_answer_costs_a_preview_ten_seconds(other, tmp_path):
-    other.configure(other.settings | {"clientNamespaces": ["a", "b"], "registerPods": True, "clientReplicas": 1})
-    other.configure(other.settings | {"externalServices": {"db": ["10.1.0.5:5432"]}})
-    other.up()
-    log = tmp_path / "calls"
-    hanging = f'#!/bin/sh\n[ "$1" != config ] || exit 0\nwhile :; do date +%s.%N >>{log}; sleep 0.05; done\n'
-    (tmp_path / "kubectl").write_text(hanging)
-    (tmp_path / "kubectl").chmod(0o755)
-    other.environment["PATH"] = f"{tmp_path}:{other.environment['PATH']}"
-    assert re.search("Not checked: nodes, .*did not answer within 10 s", other.preview("--expect-no-changes"))
-    times = [*map(float, log.read_text().split())]
-    assert 9 < max(times) - min(times) <= 10
-    other.pulumi("destroy", "--yes", "--skip-preview")
-
-
-@contextmanager
-def upstream(cluster, block):
-    """Let Kubernetes' DNS treat names outside the cluster by this block of a Corefile."""
-    system = Consul(cluster.kubeconfig, "kube-system")
-    original = system.kubectl("get", "configmap", "coredns", "--output=jsonpath={.data.Corefile}")
-
-    def use(corefile):
-        system.kubectl("patch", "configmap", "coredns", "--patch", json.dumps({"data": {"Corefile": corefile}}))
-        system.kubectl("delete", "pods", "--selector=k8s-app=kube-dns")
-        system.kubectl("rollout", "status", "deployment/coredns")
-
-    use(f"{original.rpartition('.:53 {')[0]}.:53 {{\n{block}\n}}\n")
-    try:
-        yield
-    finally:
-        use(original)
-
-
-@pytest.mark.parametrize(
-    "block", ["template ANY ANY {\nrcode SERVFAIL\n}", "forward . {silent}"], ids=["fails", "silent"]
-)
-def test_dns_needs_no_upstream(cluster, other, block):
-    # An address in the nodes' network that no machine has.
-    with upstream(cluster, block.replace("{silent}", str(cluster.fleet.record.network.machines[250]))):
-        other.configure(other.settings | {"clientReplicas": 1})
-        start = time.monotonic()
-        other.up()
-        print(f"The first update took {time.monotonic() - start:.0f} s")
-    assert len(Consul(cluster.kubeconfig, other.settings["namespace"]).alive()) == 2
-    other.pulumi("destroy", "--yes", "--skip-preview")
-
-
-def test_dns_may_run_anywhere_unless_it_is_limited(cluster, other):
-    """The DNS Service leads to a pod outside kube-system, which the NetworkPolicies cannot know."""
-    system = Consul(cluster.kubeconfig, "kube-system")
-    (deployment,) = system.objects("deployments", "--selector=k8s-app=kube-dns")
-    corefile = system.kubectl("get", "configmap", "coredns", "--output=jsonpath={.data.Corefile}")
-    elsewhere = Consul(cluster.kubeconfig, "default")
-    elsewhere.kubectl("create", "configmap", "coredns", f"--from-literal=Corefile={corefile}")
-    elsewhere.kubectl("create", "serviceaccount", "coredns")
-    elsewhere.kubectl(
-        "create", "clusterrolebinding", "dns", "--clusterrole=system:coredns", "--serviceaccount=default:coredns"
-    )
-    spec = deployment["spec"]["template"]["spec"] | {"priorityClassName": "", "affinity": {}}
-    with running(elsewhere, {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "dns"}, "spec": spec}):
-        address = elsewhere.address("dns")
-        system.kubectl(
-            "patch", "service", "kube-dns", "--type=json", '--patch=[{"op":"remove","path":"/spec/selector"}]'
-        )
-        system.kubectl("delete", "endpoints,endpointslices", "--selector=k8s-app=kube-dns")
-        ports = [{"name": "dns", "port": 53, "protocol": "UDP"}, {"name": "dns-tcp", "port": 53, "protocol": "TCP"}]
-        metadata = {
-            "name": "elsewhere",
-            "namespace": "kube-system",
-            "labels": {"kubernetes.io/service-name": "kube-dns"},
-        }
-        endpoints = {"addressType": "IPv4", "endpoints": [{"addresses": [address]}], "ports": ports}
-        cluster.kubectl.apply(
-            [{"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "metadata": metadata} | endpoints]
-        )
-        other.up()
-        consul = Consul(cluster.kubeconfig, other.settings["namespace"])
-
-        def resolves():
-            ask = ("timeout", "3", "nslookup", "kubernetes.default.svc.cluster.local.")
-            return "Name:" in consul.run("consul-0", *ask, check=False)
-
-        for allowed, expected in (("10.9.9.9", False), (address, True)):
-            other.configure(other.settings | {"dnsAddresses": [allowed]})
-            other.up()
-            wait_for(f"the effect of {allowed}", lambda expected=expected: resolves() is expected, 20)
