@@ -124,13 +124,20 @@ def create_lock(cluster: Cluster, *, closes: bool, opts: pulumi.ResourceOptions)
         return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[*resources]))
 
     labels, spec = {"labels": naming.labels()}, _binding_spec(naming)
-    binding = CustomResource(_policy_name(naming), _API, _BINDING, metadata=labels, spec=spec, opts=after(first))
-    # Each new patch has a new value, and so takes the annotation from a patch that the state has lost.
+    binding: Any = CustomResource(_policy_name(naming), _API, _BINDING, metadata=labels, spec=spec, opts=after(first))
+    # Each new patch has a new value, and so takes the annotation from a patch that the state has lost. Unlike the ID,
+    # the name is known in a preview, from which `consul-cluster adopt` takes the patch.
+    value: pulumi.Output[str] = binding.metadata.apply(_generated_name)
     NamespacePatch(
         naming.lock,
-        metadata={"name": cluster.namespace, "annotations": {**PATCH_FORCE, naming.lock_annotation: binding.id}},
+        metadata={"name": cluster.namespace, "annotations": {**PATCH_FORCE, naming.lock_annotation: value}},
         opts=protected(after(first, binding), when=cluster.settings.production),
     )
+
+
+def _generated_name(metadata: Mapping[str, str]) -> str:
+    # A resource that `--target` leaves out has only its inputs, and so has one under mocks.
+    return metadata.get("name", "")
 
 
 def _policy_name(naming: Naming) -> str:
