@@ -28,6 +28,7 @@ resources:
         limits: { memory: 512Mi }
       storageNodes: [node-1, node-2, node-3]
       ingressEnabled: true
+      ingressClass: devcluster
       ingressHost: consul-yaml.localhost
       ingressPort: 18443
       ingressNamespace: ingress
