@@ -21,12 +21,15 @@ INSTALLED_FOR_TOOLS := .venv/installed-for-tools
 INSTALLED_FOR_TESTS := .venv/installed-for-tests
 # Every package is listed with its hashes, so pip need not look for dependencies.
 PINNED := --no-deps --require-hashes
-# How often `make soak` causes each fault.
-RUNS ?= 3
-# JOBS is how many areas of tests run at a time: two by default.
-RUN_AREAS = $(VENV)/python -m tests.support.runner --jobs="$(JOBS)"
-# Without AGAIN=1, the areas that have passed with the same files are skipped.
-RESUME_AREAS = $(RUN_AREAS) $(if $(filter-out 0 no false,$(AGAIN)),--again)
+# A scenario is a folder of tests: tests/LEVEL/NAME. docs/reference/testing.md describes the levels.
+LEVELS := gate full release
+SCENARIOS := $(foreach level,$(LEVELS),$(patsubst %/parts.txt,%,$(sort $(wildcard tests/$(level)/*/parts.txt))))
+FIRST_SCENARIOS := tests/unit tests/gate/repository tests/gate/dev
+COMMA := ,
+AREAS = $(patsubst all,$(LEVELS),$(subst $(COMMA), ,$(AREA)))
+# The name of a level leaves out what `make test` runs.
+named = $(filter %/$(1),tests/unit $(SCENARIOS)) $(filter tests/$(1)/%,$(filter-out $(FIRST_SCENARIOS),$(SCENARIOS)))
+HOURS ?= 1
 # Like Python's -m, but Ctrl-C ends with a message instead of a traceback.
 MODULE := -m tools.make.interruptible
 PIP_INSTALL := $(VENV)/python $(MODULE) pip install
@@ -63,32 +66,34 @@ preview: known engine ## Preview the stack STACK under the policy pack, without 
 
 .PHONY: unit
 unit: $(INSTALLED_FOR_TESTS) ## Run the unit tests of the Python modules: they need the Python packages only
-	@$(RUN_AREAS) --again unit
+	@$(VENV)/python -m pytest --numprocesses=2 --dist=loadfile --ignore-glob='*_script.py' --ignore-glob='*_scripts.py' tests/unit
 
 .PHONY: test
-test: lint ## Run lint and the quick tests, and try the stack dev on a local Kubernetes
-	@$(RUN_AREAS) --again mission
+test: lint $(FIRST_SCENARIOS) ## Run lint and the quick tests, and try the stack dev on a local Kubernetes
 
 # Python then compiles only the modules that the tests import.
 test: export PIP_COMPILE := false
 
 .PHONY: e2e
-e2e: area $(INSTALLED_FOR_TESTS) ## Run the tests of AREA=NAME, or of AREA=all; tests/areas.toml lists them
-	@$(RESUME_AREAS) "$(AREA)"
+e2e: ## Run the scenarios or levels that AREA=NAME,NAME lists, one at a time, or AREA=all
+	$(foreach name,$(or $(AREAS),(empty)),$(if $(strip $(call named,$(name))),,$(error \
+		AREA = $(name) cannot be used; allowed: all $(LEVELS) unit $(notdir $(SCENARIOS)))))
+	@$(MAKE) --no-print-directory --keep-going $(foreach name,$(AREAS),$(call named,$(name)))
+
+# In a broken cluster, each remaining test would wait for its time limit.
+SCENARIO_OPTIONS = --verbose --maxfail=5
+# Only tests without a cluster run side by side. Most tests of the pods' programs wait.
+tests/unit tests/gate/repository tests/gate/contracts tests/full/offline: SCENARIO_OPTIONS = --numprocesses=2 --dist=loadfile
+tests/gate/pods: SCENARIO_OPTIONS = --numprocesses=5 --dist=loadfile
+
+.PHONY: tests/unit $(SCENARIOS)
+tests/unit $(SCENARIOS): $(INSTALLED_FOR_TESTS)
+	@$(TOOLCHAIN) build $$(cat $@/parts.txt)
+	$(VENV)/python -m pytest $(SCENARIO_OPTIONS) $@
 
 .PHONY: soak
-soak: tools checkers ## Run the deep tests, and time faults (RUNS times, 3) under load; HOURS=n: change clusters for n hours instead
-ifdef HOURS
-	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/e2e/soak.py
-else
-	@# The faults are timed even if a deep area fails, but not after Ctrl-C.
-	@deep=0; $(RESUME_AREAS) deep || deep=$$?; \
-		[ $$deep = 130 ] || $(VENV)/python -m pytest --timeout=3600 --soak=$(RUNS) tests/e2e; exit $$deep
-endif
-
-.PHONY: programs
-programs: $(INSTALLED_FOR_TESTS) ## Try the pages in docs/how-to/programs with the real programs; needs micromamba and Maven
-	@$(RUN_AREAS) --again programs
+soak: tools checkers ## Change clusters under load and random faults, for HOURS=n hours (1)
+	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/soak.py
 
 .PHONY: lint
 lint: $(INSTALLED_FOR_TESTS) ## Check style, types, imports and generated files
@@ -132,10 +137,6 @@ same: known
 .PHONY: unlocked
 unlocked: known
 	@$(CHECK) unlocked
-
-.PHONY: area
-area: python
-	@python3 -c 'import sys; from tests.support.areas import chosen; chosen(sys.argv[1])' "$(AREA)"
 
 .PHONY: doctor
 doctor: known ## Show what this machine has and lacks for `make up`; takes CLUSTER too

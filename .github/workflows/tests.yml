@@ -1,5 +1,4 @@
-# For a pull request: `make test`, the rest of the gate, and the manual's first steps on kind. Each night and before a release: also every area.
-# Each night: also `make soak`.
+# For a pull request: the gate, and the manual's first steps on kind. Each night and before a release: also every other scenario.
 name: Tests
 
 on:
@@ -21,7 +20,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     outputs:
-      areas: ${{ steps.list.outputs.areas }}
+      scenarios: ${{ steps.list.outputs.scenarios }}
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -29,18 +28,18 @@ jobs:
           fetch-depth: 0 # without credentials, a test cannot fetch an earlier version from a private repository
       - id: list
         run: |
-          python3 -c 'import json; from tests.support.areas import chosen; print("areas=" + json.dumps(chosen("full deep")))' >> "$GITHUB_OUTPUT"
+          python3 -c 'import json, pathlib; print("scenarios=" + json.dumps([file.parent.name for file in pathlib.Path("tests").glob("*/*/parts.txt") if file.parts[1] != "gate"]))' >> "$GITHUB_OUTPUT"
       - uses: ./.github/actions/make
         with:
           arguments: test e2e AREA=gate
 
-  area:
+  scenario:
     needs: test # which fills the cache
     if: ${{ !cancelled() && github.event_name != 'pull_request' }}
     strategy:
       fail-fast: false
       matrix:
-        area: ${{ fromJSON(needs.test.outputs.areas) }}
+        scenario: ${{ fromJSON(needs.test.outputs.scenarios) }}
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
@@ -50,20 +49,7 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/make
         with:
-          arguments: e2e AREA=${{ matrix.area }}
-
-  soak:
-    needs: test
-    if: ${{ !cancelled() && github.event_name == 'schedule' }}
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    steps:
-      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        with:
-          persist-credentials: false
-      - uses: ./.github/actions/make
-        with:
-          arguments: soak
+          arguments: e2e AREA=${{ matrix.scenario }}
 
   # The only job with the official images and the pinned release of Pulumi.
   kind:

@@ -9,7 +9,7 @@ from tests.support.stack import PROJECT_DIR, Stack
 
 PACK = PROJECT_DIR / "policy"
 
-PROGRAMS = PROJECT_DIR / "tests" / "preview" / "policy_programs"
+PROGRAMS = PROJECT_DIR / "tests" / "support" / "policy_programs"
 
 PREVIEW_TIMEOUT_SECONDS = 120
 """A preview takes seconds. This limit fails a preview that hangs before the limit of the whole suite does."""

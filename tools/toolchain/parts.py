@@ -299,7 +299,7 @@ OLDEST = (
     _oldest_kubernetes("kubelet", 20),
     _oldest_kubernetes("kube-proxy", 20),
 )
-"""The oldest supported version of Kubernetes, for the tests of the area `kubernetes`."""
+"""The oldest supported version of Kubernetes, for the scenario `kubernetes`."""
 
 PROGRAMS = (
     CondaPart(
@@ -324,7 +324,7 @@ PROGRAMS = (
     ),
     GoPart("external-dns", main=".", makes=("external-dns",), cpu_seconds=220),
 )
-"""Programs that use Consul, on which `make programs` tries the pages in docs/how-to/programs; and their neighbors."""
+"""Programs that use Consul, on which a scenario tries the pages in docs/how-to/programs; and their neighbors."""
 
 MACHINE = (
     DebianPart(

@@ -1,4 +1,4 @@
-"""The servers' startup probe in the moments that tests/pods cannot hold, with a fake `curl`."""
+"""The servers' startup probe in the moments that tests/gate/pods cannot hold, with a fake `curl`."""
 
 import json
 from pathlib import Path

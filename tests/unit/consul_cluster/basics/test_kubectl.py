@@ -1,4 +1,4 @@
-"""kubectl gets the provider's cluster, or does not run. tests/preview/test_engine.py has real providers."""
+"""kubectl gets the provider's cluster, or does not run. tests/gate/contracts/test_engine.py has real providers."""
 
 import asyncio
 import time

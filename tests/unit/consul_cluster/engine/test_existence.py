@@ -1,4 +1,4 @@
-"""The engine's answer to whether an object exists. tests/preview/test_engine.py has the real engine."""
+"""The engine's answer to whether an object exists. tests/gate/contracts/test_engine.py has the real engine."""
 
 import asyncio
 from types import SimpleNamespace

@@ -1,4 +1,4 @@
-"""The health check with members and certificates that tests/pods has not: many, of other kinds, in other forms."""
+"""The health check with members and certificates that tests/gate/pods has not: many, of other kinds, in other forms."""
 
 import json
 from pathlib import Path

@@ -1,1 +1,0 @@
-"""A stack beside what people already run."""

@@ -1,1 +1,0 @@
-"""What people, platforms and backup tools do to a running cluster."""

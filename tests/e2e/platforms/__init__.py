@@ -1,1 +1,0 @@
-"""The conditions of other people's clusters, imitated on the local Kubernetes."""

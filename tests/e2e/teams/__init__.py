@@ -1,1 +1,0 @@
-"""What teams need to move their applications from the Helm chart."""

@@ -1,0 +1,1 @@
+"""Tokens, logins, registration, DNS, monitoring and snapshots."""

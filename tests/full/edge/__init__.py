@@ -1,0 +1,1 @@
+"""Gateways, peers, and agents outside Kubernetes."""

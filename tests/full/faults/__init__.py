@@ -1,0 +1,1 @@
+"""Faults under load, scaling, and recovery from lost disks."""

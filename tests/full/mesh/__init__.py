@@ -1,0 +1,1 @@
+"""The service mesh: entries, the teams' rules, workloads and faults."""

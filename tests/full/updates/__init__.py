@@ -1,0 +1,1 @@
+"""Updates that fail, are refused, or meet what others have changed."""

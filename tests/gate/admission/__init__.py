@@ -1,0 +1,1 @@
+"""The admission policies, on a real API server without nodes."""

@@ -1,0 +1,1 @@
+"""What this program relies on in Pulumi, Consul and other tools, without a cluster."""

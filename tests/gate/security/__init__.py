@@ -1,0 +1,1 @@
+"""The network, TLS, tokens and the mesh of a running cluster."""

@@ -1,0 +1,1 @@
+"""The scores of other checkers, and the SDKs for other languages."""

@@ -1,0 +1,1 @@
+"""IPv6, and the oldest supported Kubernetes."""

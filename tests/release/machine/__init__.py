@@ -1,0 +1,1 @@
+"""`make up` on an emulated machine with Debian 13."""

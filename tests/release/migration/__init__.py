@@ -1,0 +1,1 @@
+"""Data and applications move here from other clusters."""

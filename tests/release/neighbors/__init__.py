@@ -1,0 +1,1 @@
+"""Traefik's Gateway, and a peering with a plain Consul."""

@@ -1,0 +1,1 @@
+"""Peers in two Kubernetes clusters."""

@@ -1,0 +1,1 @@
+"""A new clone on other people's clusters."""

@@ -1,0 +1,1 @@
+"""The pages in docs/how-to/programs, with the real programs."""

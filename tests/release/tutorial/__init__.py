@@ -1,0 +1,1 @@
+"""The commands of both tutorials, in a new checkout."""

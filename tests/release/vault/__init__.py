@@ -1,0 +1,1 @@
+"""Vault as the CA of the mesh."""
