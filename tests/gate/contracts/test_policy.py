@@ -5,11 +5,10 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.policy_programs.values import SECRETS
 from tests.support.manifests import settings_of
 from tests.support.policies import PACK, PREVIEW_TIMEOUT_SECONDS, project
+from tests.support.policy_programs.values import SECRETS
 from tests.support.secrets import secrets, shows
-from tests.support.settings import DEVELOPMENT
 from tests.support.stack import WITHOUT_CLUSTER, Stack
 
 
@@ -126,32 +125,33 @@ def test_a_program_without_a_cluster_has_no_violation(tmp_path: Path) -> None:
     assert violations(printed) == []
 
 
-def test_the_stack_dev_has_no_violation(stack: Stack) -> None:
-    """test_policy_preview.py has the stack prod."""
-    stack.configure(settings_of("dev"))
+ADD_ONS = {
+    "clusterDns": "coredns",
+    "clientNamespaces": ["shop", "vault"],
+    "meshNamespaces": ["shop"],
+    "registerPods": True,
+    "accessTokens": {"vault": {"keys": {"": "read", "vault/": "write"}, "logins": ["vault/vault"]}},
+    "peers": {
+        "west": {"addresses": ["10.1.0.0/16"], "exports": ["web"]},
+        "north": {"namespace": "n", "exports": ["*"]},
+    },
+    "peerSilenceSeconds": 60,
+    "serverAddresses": ["10.0.8.1", "10.0.8.2", "10.0.8.3"],
+    "serverReplicas": 3,
+}
+
+
+@pytest.mark.parametrize(
+    ("name", "changes"),
+    [("dev", {"serverReplicas": 1, "clusterDns": "coredns-custom"}), ("prod", ADD_ONS)],
+    ids=["one development server", "production with add-ons"],
+)
+def test_the_components_own_objects_are_no_violation(tmp_path, name, changes):
+    stack = Stack(tmp_path)
+    stack.configure(settings_of(name) | changes)
     printed = stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout
     assert "✅ consul-cluster@" in printed
     assert violations(printed) == []
-
-
-@pytest.mark.parametrize("dns", ["coredns", "coredns-custom"])
-def test_tokens_and_names_for_other_programs_are_no_violation(stack: Stack, dns: str) -> None:
-    tokens = {"vault": {"keys": {"": "read", "vault/": "write"}, "logins": ["vault/vault"]}}
-    stack.configure(settings_of("prod") | {"clusterDns": dns, "clientNamespaces": ["vault"], "accessTokens": tokens})
-    assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
-
-
-def test_peers_with_load_balancers_and_a_gateway_are_no_violation(stack: Stack) -> None:
-    peers = {"west": {"addresses": ["10.1.0.0/16"], "exports": ["web"]}, "north": {"namespace": "n", "exports": ["*"]}}
-    mesh = {"clientNamespaces": ["shop"], "meshNamespaces": ["shop"], "registerPods": True}
-    own = {"peers": peers, "peerSilenceSeconds": 60, "serverAddresses": [f"10.0.8.{each}" for each in (1, 2, 3)]}
-    stack.configure(settings_of("prod") | mesh | own | {"serverReplicas": 3})
-    assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
-
-
-def test_a_single_development_server_has_no_violation(stack: Stack) -> None:
-    stack.configure(DEVELOPMENT | {"serverReplicas": 1})
-    assert violations(stack.pulumi("preview", "--policy-pack", str(PACK), timeout=PREVIEW_TIMEOUT_SECONDS).stdout) == []
 
 
 def test_messages_contain_no_secret(tmp_path: Path) -> None:

@@ -10,7 +10,8 @@ from tests.support.stack import WITHOUT_CLUSTER, Stack
 
 
 @pytest.mark.parametrize("settings", [DEVELOPMENT, PRODUCTION], ids=["development", "production"])
-def test_the_outputs_match_the_contract(stack: Stack, settings: dict[str, Any]) -> None:
+def test_the_outputs_match_the_contract(tmp_path, settings: dict[str, Any]) -> None:
+    stack = Stack(tmp_path)
     stack.configure(settings)
     stack.up(*WITHOUT_CLUSTER)
     (outputs,) = [each["outputs"] for each in stack.deployment() if each["type"] == "pulumi:pulumi:Stack"]

@@ -3,8 +3,18 @@
 import base64
 import re
 
+import pytest
+
 from tests.support.secrets import secrets, shows
+from tests.support.settings import DEVELOPMENT
 from tests.support.stack import WITHOUT_CLUSTER, Stack
+
+
+@pytest.fixture
+def stack(tmp_path):
+    stack = Stack(tmp_path)
+    stack.configure(DEVELOPMENT)
+    return stack
 
 
 def test_no_secret_is_printed_stored_or_named(stack: Stack) -> None:

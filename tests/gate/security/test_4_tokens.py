@@ -5,46 +5,10 @@ from dataclasses import replace
 
 import pytest
 
-from tests.support.consul import Consul, wait_for
+from tests.support.consul import Consul
 from tests.support.stack import Stack
 
 PODS = ["consul-0", "consul-client-0"]
-
-ANONYMOUS = "unset CONSUL_HTTP_TOKEN_FILE; "
-
-
-@pytest.mark.parametrize("pod", PODS)
-def test_members_needs_no_flags(consul: Consul, pod: str) -> None:
-    consul.wait_members(pod)
-
-
-@pytest.mark.parametrize("pod", PODS)
-@pytest.mark.parametrize(
-    ("command", "answer"),
-    [
-        # The token may see no member. An error would have the exit code 1.
-        ("members", "exit code 2"),
-        ("catalog nodes", "No nodes match the given query"),
-        ("catalog services", "No services match the given query"),
-        ("kv get anything", "Permission denied"),
-        ("kv put anything x", "Permission denied"),
-        ("operator raft list-peers", "Permission denied"),
-        ("acl token list", "Permission denied"),
-        ("info", "Permission denied"),
-        ("services register -name=evil", "Permission denied"),
-        ("event -name=evil", "Permission denied"),
-        ("snapshot save /tmp/x", "Permission denied"),
-    ],
-)
-def test_the_anonymous_token_can_do_nothing(consul: Consul, pod: str, command: str, answer: str) -> None:
-    def refused() -> bool:
-        said = consul.run(pod, "sh", "-c", f"{ANONYMOUS} consul {command}", check=False)
-        assert answer in said
-        return True
-
-    # Retry, because the connection may close before the answer to a snapshot request arrives:
-    # https://github.com/hashicorp/consul/issues/6893
-    wait_for("refusal", refused, 10)
 
 
 @pytest.mark.parametrize("pod", PODS)

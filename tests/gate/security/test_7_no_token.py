@@ -1,7 +1,6 @@
 """A caller without a token gets nothing from any route, and the token of a dead pod ends."""
 
 import json
-from collections.abc import Iterator
 
 import pytest
 
@@ -25,8 +24,8 @@ PUBLIC = {
 
 
 @pytest.fixture(scope="module")
-def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
-    """Yield the names of things that exist, among them a proxy at a client. The mesh's own are at no client."""
+def values(consul: Consul, mesh: Consul) -> dict[str, str]:
+    """Return the names of things that exist, among them a proxy at a client. The mesh's own are at no client."""
 
     def at_client(path: str, *options: str) -> None:
         curl = ("curl", "--silent", "--fail", "--header", "@-", "--request", "PUT", *options)
@@ -37,7 +36,7 @@ def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
     token, *_ = tokens_of(consul, "store")
     session = consul.api("session/create", "--request", "PUT")["ID"]
     consul.api("kv/private", "--request", "PUT", "--data", "value")
-    yield {
+    return {
         "service": "store",
         "node": CLIENT,
         "proxy": "private-sidecar-proxy",
@@ -45,13 +44,10 @@ def values(consul: Consul, mesh: Consul) -> Iterator[dict[str, str]]:
         "method": token["AuthMethod"],
         "accessor": token["AccessorID"],
         "policy": consul.api("acl/policy/name/consul-cluster-dns")["ID"],
-        "query": consul.api("query")[0]["ID"],
+        "query": consul.api("query", "--data", json.dumps({"Service": {"Service": "store"}}))["ID"],
         "session": session,
         "key": "private",
     }
-    at_client("deregister/private")
-    consul.api(f"session/destroy/{session}", "--request", "PUT")
-    consul.api("kv/private", "--request", "DELETE")
 
 
 def gives_nothing(call: Call, status: int, text: str) -> bool:
@@ -87,7 +83,7 @@ def test_only_the_public_routes_answer(consul: Consul, mesh: Consul, values: dic
 
 def test_a_dead_pod_is_logged_out_and_the_others_lose_no_call(consul: Consul, mesh: Consul) -> None:
     def living() -> set[str]:
-        return {token["AccessorID"] for name in ("app", "store", "caller") for token in tokens_of(consul, name)}
+        return {token["AccessorID"] for name in ("store", "caller") for token in tokens_of(consul, name)}
 
     doomed, before = application("doomed", port="8080"), living()
     with running(mesh, account("doomed"), doomed):

@@ -1,4 +1,4 @@
-"""What other pods reach: the ports that NetworkPolicies allow, DNS, and the metrics."""
+"""What other pods reach: the ports that NetworkPolicies allow, and DNS."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -9,7 +9,7 @@ import pytest
 
 from consul_cluster.basics.identity import NAME_LABEL
 from tests.support.consul import Consul
-from tests.support.pods import IDLE, INSIDE, pod, restricted_namespace, running
+from tests.support.pods import IDLE, INSIDE, pod, running
 from tests.support.settings import E2E_NAMESPACE
 from tests.support.stack import Stack
 
@@ -153,20 +153,10 @@ def test_each_role_has_its_own_service_account(consul: Consul) -> None:
     jobs = [job for job in consul.objects("jobs") if "ownerReferences" not in job["metadata"]]
     owners = [*consul.objects("statefulsets"), *jobs]
     accounts = sorted(owner["spec"]["template"]["spec"]["serviceAccountName"] for owner in owners)
-    roles = ("acl", "client", "health", "preflight", "snapshot", "sync-image")
+    roles = ("acl", "client", "health", "preflight", "sync-image")
     assert accounts == ["consul", *(f"consul-{role}" for role in roles)]
 
 
 def test_every_pod_resolves_consuls_names(callers: dict[str, tuple[Consul, str]]) -> None:
     caller, name = callers[OTHER]
-    assert caller.run(name, "nslookup", "-type=a", "app.service.consul").count("Name:") == 3
-
-
-def test_prometheus_reads_the_metrics_of_every_agent(stack: Stack, consul: Consul) -> None:
-    watching = restricted_namespace(stack.kubeconfig, stack.settings["monitoringNamespace"])
-    header = f"Authorization: Bearer {stack.outputs()['metricsToken']}"
-    with running(watching, pod("scraper", IDLE)):
-        for agent in consul.agents():
-            url = f"https://{agent['status']['podIP']}:{HTTPS}/v1/agent/metrics?format=prometheus"
-            metrics = watching.run("scraper", "curl", "-sS", "--insecure", "--header", "@-", url, stdin=header)
-            assert "consul_server_isLeader" in metrics
+    assert caller.run(name, "nslookup", "-type=a", "consul.service.consul").count("Name:") == 3

@@ -20,7 +20,6 @@ from tests.support.mesh import allowing, rules, service_of
 from tests.support.registrations import registrations
 from tests.support.services import endpoints, service
 from tests.support.sync_processes import new_token, sync_process
-from tools import toolchain
 from tools.toolchain import python_archive
 
 NAMING = Naming("consul", "consul")
@@ -35,11 +34,9 @@ def kubernetes(tmp_path_factory):
         yield server
 
 
-@pytest.fixture(params=["distribution", pytest.param("default-image", marks=pytest.mark.area("sync-python"))])
-def python(request):
-    if request.param == "distribution":
-        return python_archive.command()
-    return [toolchain.part_folder("conda-python") / "bin/python3"]
+@pytest.fixture
+def python():
+    return python_archive.command()
 
 
 @pytest.fixture

@@ -1,0 +1,1 @@
+"""The syncs on the version of Python that their default image has."""
