@@ -1,4 +1,4 @@
-"""The script that logs out dead pods reads the tokens of a real Consul. tests/full/access/test_logins.py adds Kubernetes."""
+"""The script that logs out dead pods reads the tokens of a real Consul. The scenario `access` adds Kubernetes."""
 
 import json
 import time

@@ -1,4 +1,4 @@
-"""The pages of docs/how-to/programs. tests/release/programs/test_programs.py follows them on a real cluster, in `make programs`."""
+"""The pages of docs/how-to/programs. The scenario `programs` follows them on a real cluster."""
 
 import re
 

@@ -4,6 +4,7 @@ import os
 from pathlib import Path
 from urllib.parse import urlsplit
 
+import pytest
 from playwright.sync_api import expect
 
 from tests.support.browser import listed, log_in, page
@@ -14,6 +15,7 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 AGENTS = server_names(3) | client_names(3)
 
 
+@pytest.mark.usefixtures("mesh")
 def test_the_ui_of_development_in_a_browser(
     cluster: LocalKubernetes, stack: Stack, consul: Consul, tmp_path: Path
 ) -> None:
