@@ -1,4 +1,4 @@
-# Not a recording: two namespaces use one name from minute 10 to 20. tests/gate/pods/test_syncs.py checks the metric's name.
+# Not a recording: two namespaces use one name from minute 10 to 20. tests/full/offline/test_syncs.py checks the metric's name.
 interval: 1m
 input_series:
   - series: consul_health_service_query{namespace="east", pod="consul-0", service="name_in_several_namespaces"}

@@ -125,7 +125,7 @@ INSTANCES = st.lists(
 
 
 def apply(operation, services, checks):
-    """Do what Consul does. tests/gate/pods/test_syncs.py sends such operations to a real one."""
+    """Do what Consul does. tests/full/offline/test_syncs.py sends such operations to a real one."""
     ((kind, body),) = operation.items()
     table, key = (services, body[kind]["ID"]) if kind == "Service" else (checks, body[kind]["CheckID"])
     if body["Verb"] == "set":
