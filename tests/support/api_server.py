@@ -1,10 +1,12 @@
 """A real API server of Kubernetes on the loopback, without nodes and controllers."""
 
 import json
+import re
 import shutil
 import ssl
 import subprocess
 from contextlib import ExitStack, contextmanager
+from typing import NamedTuple
 from uuid import uuid4
 
 import httpx
@@ -16,6 +18,14 @@ from tests.support.dev_agent import free_ports, in_background
 from tools import toolchain
 
 API_TOKEN = str(uuid4())
+
+
+class Answer(NamedTuple):
+    """The object as Kubernetes would store it, or why Kubernetes refuses it; and the warnings, one in each line."""
+
+    object: dict
+    refusal: str
+    warnings: str
 
 
 class ApiServer:
@@ -83,20 +93,37 @@ class ApiServer:
             return False
 
     def apply(self, namespace, *objects):
-        """Create or change objects, and their namespace."""
-        self.api.post("/api/v1/namespaces", json={"metadata": {"name": namespace}})
+        """Create or change objects, and their namespace. It is None for objects that belong to no namespace."""
+        if namespace:
+            self.api.post("/api/v1/namespaces", json={"metadata": {"name": namespace}})
         headers = {"Content-Type": "application/apply-patch+yaml"}
         for each in objects:
             self.api.patch(f"{_path(namespace, each)}?fieldManager=test", json=each, headers=headers).raise_for_status()
+
+    def dry_run(self, namespace, manifest):
+        """Return the answer to the creation of an object, which Kubernetes does not store."""
+        options = {"dryRun": "All", "fieldValidation": "Strict"}
+        answer = self.api.post(_collection(namespace, manifest), json=manifest, params=options)
+        # A header is a quoted string, in which a backslash escapes the next character.
+        warnings = re.sub(r"\\(.)", r"\1", "\n".join(answer.headers.get_list("Warning")))
+        if answer.is_success:
+            return Answer(answer.json(), "", warnings)
+        return Answer({}, answer.json()["message"], warnings)
 
     def delete(self, namespace, *objects):
         for each in objects:
             self.api.delete(_path(namespace, each)).raise_for_status()
 
 
-def _path(namespace, found):
+def _collection(namespace, found):
     group = "api" if found["apiVersion"] == "v1" else "apis"
-    return f"/{group}/{found['apiVersion']}/namespaces/{namespace}/{found['kind'].lower()}s/{found['metadata']['name']}"
+    kind = found["kind"].lower()
+    plural = kind if kind == "endpoints" else re.sub("y$", "ie", re.sub("s$", "se", kind)) + "s"
+    return f"/{group}/{found['apiVersion']}{f'/namespaces/{namespace}' if namespace else ''}/{plural}"
+
+
+def _path(namespace, found):
+    return f"{_collection(namespace, found)}/{found['metadata']['name']}"
 
 
 @contextmanager

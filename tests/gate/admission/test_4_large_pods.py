@@ -10,15 +10,12 @@ from typing import Any
 
 import pytest
 
-from tests.support.applications import WEB_SERVER, application, tried
-from tests.support.consul import Consul
+from tests.support.applications import WEB_SERVER, application
 
 CONTAINERS = 20
 PORTS_PER_CONTAINER = 3
 UPSTREAMS = [f"{'s' * 60}{number}.{'n' * 60}:{30000 + number}" for number in range(50)]
 PAIRS = [f"{'k' * 120}{number}={'v' * 350}" for number in range(62)]
-
-pytestmark = pytest.mark.usefixtures("stack")
 
 
 def port_names(containers: int = CONTAINERS) -> list[str]:
@@ -51,14 +48,12 @@ def large_mesh_pod(containers: int = CONTAINERS, **changes: Iterable[str]) -> di
         "open_ports": port_names(containers)[-8:],
         "envoy_resources": ["requests.cpu=100m", "requests.memory=64Mi", "limits.cpu=3", "limits.memory=1Gi"],
     }
-    return large_pod("caller", containers, **options | changes)
+    return large_pod("app", containers, **options | changes)
 
 
-def admitted_with(namespace: Consul, pod: dict[str, Any], *sidecars: str) -> dict[str, Any]:
+def admitted_with(namespace, pod: dict[str, Any], *sidecars: str) -> dict[str, Any]:
     """Check that the pod gets the sidecars, the hooks and the description of its containers. Return its spec."""
-    # Unlike `tried`, this leaves out Kubernetes' warning that an open port is declared twice.
-    options = ("--dry-run=server", "--filename=-", "--output=json")
-    made = json.loads(namespace.kubectl("create", *options, stdin=json.dumps(pod)))
+    made = namespace.admitted(pod)
     spec, described = made["spec"], json.loads(made["metadata"]["annotations"]["consul-cluster/containers"])
     assert [each["name"].split("-")[1] for each in spec["initContainers"]] == [*sidecars]
     assert ["preStop" in each["lifecycle"] for each in spec["containers"]] == [True] * CONTAINERS
@@ -67,11 +62,11 @@ def admitted_with(namespace: Consul, pod: dict[str, Any], *sidecars: str) -> dic
     return spec
 
 
-def test_a_large_pod_gets_its_sidecar(apps: Consul) -> None:
+def test_a_large_pod_gets_its_sidecar(apps) -> None:
     admitted_with(apps, large_pod("app"), "register")
 
 
-def test_a_large_pod_joins_the_mesh(mesh: Consul) -> None:
+def test_a_large_pod_joins_the_mesh(mesh) -> None:
     spec = admitted_with(mesh, large_mesh_pod(), "register", "envoy")
     assert len(spec["hostAliases"]) == len(UPSTREAMS)
     assert len(spec["containers"][0]["ports"]) == PORTS_PER_CONTAINER + 8
@@ -90,12 +85,12 @@ def test_a_large_pod_joins_the_mesh(mesh: Consul) -> None:
         ("envoy-resources", ["limits.memory=2Gi", "limits.memory=1Gi"]),
     ],
 )
-def test_a_mistake_in_a_large_pod_is_refused(mesh: Consul, key: str, items: list[str]) -> None:
+def test_a_mistake_in_a_large_pod_is_refused(mesh, key: str, items: list[str]) -> None:
     pod = large_mesh_pod(CONTAINERS, **{key.replace("-", "_"): items})
-    assert f"denied request: annotation consul-cluster/{key}" in tried(mesh, pod)
+    assert f"denied request: annotation consul-cluster/{key}" in mesh.refusal(pod)
 
 
-def test_a_likely_mistake_in_a_large_pod_gets_a_warning(mesh: Consul) -> None:
+def test_a_likely_mistake_in_a_large_pod_gets_a_warning(mesh) -> None:
     local = [f"db-{number}:{30000 + number}" for number in range(49)]
     pod = large_mesh_pod(mesh=[*local, "last:8058"], upstreams=[], port=["port-0"])
-    assert "the port 8058 of last may not work" in tried(mesh, pod)
+    assert "the port 8058 of last may not work" in mesh.warnings(pod)

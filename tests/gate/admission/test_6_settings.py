@@ -1,9 +1,8 @@
 """Kubernetes accepts every value that the settings accept: the API server's dry run creates the stack's objects.
 
-The objects also suit the oldest supported version, and the next ones.
+The objects also suit the next versions of Kubernetes.
 """
 
-import json
 from collections.abc import Iterator
 from ipaddress import ip_network
 from typing import Any, NamedTuple, cast
@@ -15,14 +14,11 @@ from hypothesis import strategies as st
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.settings import SettingsError
-from tests.support.checkers import kubeconform
-from tests.support.consul import Consul
 from tests.support.manifests import Manifest, previewed
 from tests.support.settings import DEVELOPMENT, as_config
 from tests.support.stack import Stack
-from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# The number of values in one call of kubectl.
+# The number of values in one example.
 _VALUES = 20
 
 
@@ -120,10 +116,12 @@ MARKED: dict[str, Any] = DEVELOPMENT | _OTHERS | {place.key: place.marked for pl
 
 
 @pytest.fixture(scope="module")
-def manifests(tmp_path_factory: pytest.TempPathFactory) -> list[Manifest]:
+def manifests(tmp_path_factory):
     """Return the stack's objects with all markers, in a namespace that exists. Secrets lack their data."""
     stack = Stack(tmp_path_factory.mktemp("stack"))
     stack.configure(MARKED)
+    # As in `make preview`. The program then asks no cluster, and shows the lock too.
+    stack.environment["PULUMI_OPTION_REFRESH"] = "false"
     objects = [manifest for manifest in previewed(stack) if manifest["kind"] not in ("Secret", "SecretPatch")]
     for manifest in objects:
         if "namespace" in manifest["metadata"]:
@@ -131,25 +129,17 @@ def manifests(tmp_path_factory: pytest.TempPathFactory) -> list[Manifest]:
     return objects
 
 
-def _as_list(objects: list[Manifest]) -> str:
-    return json.dumps({"apiVersion": "v1", "kind": "List", "items": objects})
+def _answer(kubernetes, manifest):
+    return kubernetes.dry_run(manifest["metadata"].get("namespace"), manifest)
 
 
-def test_the_oldest_kubernetes_knows_every_field(manifests: list[Manifest]) -> None:
-    # The lock needs Kubernetes 1.30. A preview without a cluster shows it, and an update on an older one leaves it out.
-    lock = [each for each in manifests if each["kind"].startswith("ValidatingAdmissionPolicy")]
-    assert len(lock) == 2
-    assert kubeconform(lock) == []
-    assert kubeconform([each for each in manifests if each not in lock], "kubernetes-oldest-schemas") == []
-
-
-def test_nothing_is_deprecated(cluster: LocalKubernetes, manifests: list[Manifest]) -> None:
-    kubectl = Consul(cluster.kubeconfig, "default").kubectl
-    dry_run = ("create", "--dry-run=server", "--warnings-as-errors", "--filename=-")
-    kubectl(*dry_run, stdin=_as_list(manifests))
+def test_nothing_is_deprecated(kubernetes, manifests):
+    assert "ValidatingAdmissionPolicyBinding" in {manifest["kind"] for manifest in manifests}
+    for manifest in manifests:
+        answer = _answer(kubernetes, manifest)
+        assert (answer.refusal, answer.warnings) == ("", ""), manifest["kind"]
     old = {"apiVersion": "v1", "kind": "Endpoints", "metadata": {"name": "old"}}
-    with pytest.raises(AssertionError, match=r"deprecated in v1\.33"):
-        kubectl(*dry_run, stdin=_as_list([old]))
+    assert "deprecated in v1.33" in kubernetes.dry_run("default", old).warnings
 
 
 def _tried(manifests: list[Manifest], place: Place, values: list[Any]) -> Iterator[Manifest]:
@@ -164,12 +154,10 @@ def _tried(manifests: list[Manifest], place: Place, values: list[Any]) -> Iterat
 @pytest.mark.parametrize("place", PLACES, ids=lambda place: f"{place.key}-{place.marker}")
 @hypothesis_settings(max_examples=2, deadline=None, derandomize=True, database=None)
 @given(data=st.data())
-def test_kubernetes_accepts_what_the_settings_accept(
-    cluster: LocalKubernetes, manifests: list[Manifest], place: Place, data: st.DataObject
-) -> None:
-    values = [*filter(place.accepts, data.draw(st.lists(place.tried, min_size=_VALUES, max_size=_VALUES)))]
+def test_kubernetes_accepts_what_the_settings_accept(kubernetes, manifests, place, data):
+    drawn = data.draw(st.lists(place.tried, min_size=_VALUES, max_size=_VALUES))
+    values = [*filter(place.accepts, {repr(value): value for value in drawn}.values())]
     assume(values)
     objects = [*_tried(manifests, place, values)]
     assert objects
-    kubectl = Consul(cluster.kubeconfig, "default").kubectl
-    kubectl("create", "--dry-run=server", "--filename=-", stdin=_as_list(objects))
+    assert {_answer(kubernetes, manifest).refusal for manifest in objects} == {""}

@@ -1,0 +1,111 @@
+"""The policies for pods in the mesh: its sidecars, open ports, Envoy's resources and the transparent proxy."""
+
+import json
+
+import pytest
+
+from consul_cluster import registration_sidecar
+from consul_cluster.addons.catalog.admission import pod_additions
+from tests.support.applications import application, workload
+from tests.support.conversions import Converted, pod
+from tools import toolchain
+
+BAD_VALUES = {
+    "mesh": (
+        *("", "db", "yes", "db=5432", "DB:5432", "db:80", "db:8080", "db:20000", "[db:5432]", "db:5432 cache:6379"),
+        *("db:5432,db:5432", "db:5432,cache:5432", "consul:8500", "db-sidecar-proxy:5432"),
+    ),
+    "port": ("20000", "a=80,b=20001"),
+    "check": ("tcp:20000", ":20001/health", "http:5432/a:1"),
+    "open-ports": ("metrics", "0", "80 81", "20001", "1,2,3,4,5,6,7,8,9"),
+    "envoy-resources": (
+        *("cpu=1", "limits.memory=512", "limits.cpu=1,limits.cpu=2", "requests.memory=1Gi", "limits.cpu=10m"),
+    ),
+}
+
+
+def deployment(**annotations):
+    return workload("Deployment", application("app", **annotations))
+
+
+@pytest.mark.parametrize(("key", "value"), [(key, value) for key, values in BAD_VALUES.items() for value in values])
+def test_a_bad_value_is_refused_with_its_name(mesh, key, value):
+    said = mesh.refusal(deployment(**{"port": "8080", "mesh": "db:5432", key: value}))
+    assert f"annotation consul-cluster/{key} = {json.dumps(value)} cannot be used" in said
+
+
+def test_what_would_only_seem_to_be_in_the_mesh_is_named(mesh, apps):
+    assert "add it to the setting meshNamespaces" in apps.refusal(application("app", mesh="true"))
+    hosted = application("app", mesh="true")
+    hosted["spec"]["hostNetwork"] = True
+    assert "hostNetwork = true cannot be used" in mesh.refusal(workload("Deployment", hosted))
+    plain = application("app", mesh="true")
+    plain["spec"] |= pod_additions(registration_sidecar(namespace="consul", image=toolchain.CONSUL_IMAGE))
+    assert "has no Envoy" in mesh.refusal(plain)
+    labelled = application("app", port="80")
+    labelled["metadata"]["labels"]["consul-cluster/mesh"] = "true"
+    assert "label consul-cluster/mesh cannot be used" in mesh.refusal(workload("Deployment", labelled))
+    misplaced = deployment(port="80")
+    misplaced["metadata"]["annotations"] = {"consul-cluster/mesh": "true"}
+    assert "no pod is in the mesh" in mesh.warnings(misplaced)
+
+
+def test_the_policy_adds_each_container_once(mesh):
+    most = "\n".join(f"{'s' * 60}{number}:{30000 + number}" for number in range(50))
+    for value in (" True\n", "db : 5432, cache:6379,", "a:5432,\nb:5433, c:5434\n", most):
+        assert mesh.sidecars(application("app", port="80", check=":81/a:5432", mesh=value)) == ["register", "envoy"]
+    small = application("app", mesh="true")
+    small["spec"]["resources"] = {"limits": {"cpu": "100m", "memory": "32Mi"}}
+    assert mesh.sidecars(small) == ["register", "envoy"]
+    assert mesh.sidecars(application("app", port="80", mesh="False")) == ["register"]
+    assert mesh.sidecars(application("app", mesh="false")) == []
+    # A check that costs too much would be ignored.
+    assert "cannot be used" in mesh.refusal(application("app", mesh=most.replace("30049", "30048")))
+
+
+@pytest.mark.parametrize(("name", "given", "label"), [("consul-open-0", "closed", "open"), ("http", "open", "closed")])
+def test_the_label_follows_the_ports_that_a_pod_declares(mesh, name, given, label):
+    made = application("app", mesh="true")
+    made["spec"]["containers"][0]["ports"] = [{"name": name, "containerPort": 9090}]
+    # The second time, the pod has the sidecars already.
+    for _ in range(2):
+        made["metadata"]["labels"]["consul-cluster/ports"] = given
+        made = mesh.admitted(made)
+        assert made["metadata"]["labels"]["consul-cluster/ports"] == label
+
+
+def test_in_a_pod_with_resources_envoy_gets_only_those_of_the_annotation(mesh):
+    made = application("app", mesh="true", **{"envoy-resources": " requests.cpu = 0.1\nlimits.memory=64Mi\n"})
+    made["spec"]["resources"] = {"limits": {"cpu": "1", "memory": "128Mi"}}
+    assert mesh.admitted(made)["spec"]["initContainers"][1]["resources"]["limits"] == {"memory": "64Mi"}
+
+
+@pytest.mark.parametrize(("own", "expected"), [({}, "20001"), ({"prometheus.io/port": "9090"}, "9090")])
+def test_prometheus_finds_envoy_unless_the_pod_names_a_port(mesh, own, expected):
+    made = application("app", mesh="true")
+    made["metadata"]["annotations"] |= own
+    assert mesh.admitted(made)["metadata"]["annotations"]["prometheus.io/port"] == expected
+
+
+def test_messages_name_the_transparent_proxy_and_its_privilege(mesh, shop):
+    clashing = deployment(mesh="true", port="9080", upstreams="back:9080")
+    assert "write consul-cluster/mesh: transparent" in mesh.refusal(clashing)
+    assert "Pod Security will refuse the pods" in mesh.warnings(deployment(mesh="transparent"))
+    assert shop.warnings(deployment(mesh="transparent")) == ""
+    assert "Envoy needs the port 15001" in shop.refusal(deployment(mesh="transparent", port="15001"))
+
+
+@pytest.mark.parametrize(
+    "annotations",
+    [
+        {"transparent_proxy": "false", "connect_service_upstreams": "db:5432,a.svc:2000"},
+        {"connect_service": "web,rpc", "connect_service_port": "8080,admin", "connect_service_upstreams": "db:15001"},
+        {"transparent_proxy": "false", "connect_service_upstreams": "db:15001:dc1"},
+        {"transparent_proxy_exclude_inbound_ports": "9090,80", "service_tags": r"a\,b,c", "service_meta_v": "1"},
+        {"sidecar_proxy_cpu_request": ".4", "sidecar_proxy_memory_limit": "131072Ki"},
+    ],
+    ids=str,
+)
+def test_kubernetes_admits_converted_annotations(shop, annotations):
+    made = Converted(pod(container={"image": "web"}, **annotations)).named("Pod")["web"]
+    assert shop.warnings(workload("Deployment", made)) == ""
