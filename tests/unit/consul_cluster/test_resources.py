@@ -1,12 +1,14 @@
-"""Snapshots of what the component declares: one file a kind, and the identity of every resource.
+"""Snapshots of one stack with every feature, of what production changes, and of the identity of every resource.
 
 A change of an identity replaces resources of existing stacks: give the resource an alias, and test that an update from
 the last version replaces nothing. `pytest tests/unit --snapshot-update` updates the snapshots; review their diff.
 """
 
+import difflib
 import hashlib
 
 import pytest
+import yaml
 from syrupy.assertion import SnapshotAssertion
 from syrupy.extensions.single_file import SingleFileAmberSnapshotExtension
 
@@ -30,22 +32,15 @@ ALTERNATIVES = {
 }
 STACKS = ENVIRONMENTS | {"everything": development(**EVERYTHING), "alternatives": development(**ALTERNATIVES)}
 
-_COMMON = """
-    CertRequest ConfigMap ConsulCluster ConsulClusterOutputs Job LocallySignedCert Namespace NamespacePatch
-    NetworkPolicy PersistentVolumeClaim PodDisruptionBudget PrivateKey RandomPassword Secret SecretPatch SelfSignedCert
-    Service ServiceAccount Stash StatefulSet ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
-"""
-KINDS = {
-    "development": f"{_COMMON} Ingress PersistentVolume RandomId".split(),
-    "production": f"{_COMMON} CronJob".split(),
-    "everything": f"""
-        {_COMMON} ClusterRole ClusterRoleBinding CronJob Deployment Ingress MutatingAdmissionPolicy
-        MutatingAdmissionPolicyBinding PersistentVolume PodMonitor PriorityClass PrometheusRule RandomId
-        Role RoleBinding ServiceMonitor
-    """.split(),
-    # Its other kinds are in the stacks above, or have the fingerprint of a CA that is new in each run.
-    "alternatives": ["Certificate", "CertificateRequest", "ConfigMapPatch", "DaemonSet"],
-}
+KINDS = """
+    CertRequest ClusterRole ClusterRoleBinding ConfigMap ConsulCluster ConsulClusterOutputs CronJob Deployment Ingress
+    Job LocallySignedCert MutatingAdmissionPolicy MutatingAdmissionPolicyBinding Namespace NamespacePatch NetworkPolicy
+    PersistentVolume PersistentVolumeClaim PodDisruptionBudget PodMonitor PriorityClass PrivateKey PrometheusRule
+    RandomId RandomPassword Role RoleBinding Secret SecretPatch SelfSignedCert Service ServiceAccount ServiceMonitor
+    Stash StatefulSet ValidatingAdmissionPolicy ValidatingAdmissionPolicyBinding
+""".split()  # noqa: SIM905 - a list would take 37 lines
+# Only the stack `alternatives` has these kinds. It also has Certificates, whose fields test_own_ca.py compares.
+OTHER_KINDS = ["CertificateRequest", "ConfigMapPatch", "DaemonSet"]
 
 # The keys whose long values are programs, CEL expressions or generated JSON.
 _CODE = {"command", "expression", "messageExpression", "patch", "mesh-patch", "consul-consul-dashboard.json"}
@@ -76,17 +71,31 @@ def readable(value, key=""):
     return value
 
 
-@pytest.mark.parametrize(("stack", "kind"), [(stack, kind) for stack, kinds in KINDS.items() for kind in kinds])
+@pytest.mark.parametrize(
+    ("stack", "kind"), [*(("everything", kind) for kind in KINDS), *(("alternatives", kind) for kind in OTHER_KINDS)]
+)
 def test_inputs(stack: str, kind: str, snapshot: SnapshotAssertion) -> None:
     resources = declare(STACKS[stack]).of_kind(kind)
     assert resources
     assert readable(resources) == snapshot
 
 
-@pytest.mark.parametrize("stack", STACKS)
-def test_every_kind_has_a_snapshot(stack: str) -> None:
-    others = KINDS["everything"] if stack == "alternatives" else []
-    assert {name.split()[0] for name in declare(STACKS[stack]).inputs} - {*KINDS[stack], *others} == set()
+def test_every_kind_has_a_snapshot() -> None:
+    declared = {name.split()[0] for settings in STACKS.values() for name in declare(settings).inputs}
+    assert declared == {*KINDS, *OTHER_KINDS, "Certificate"}
+
+
+def test_what_production_changes(snapshot: SnapshotAssertion) -> None:
+    """Compare a diff of each resource's inputs, from development on storage nodes to production on a StorageClass."""
+    before, after = (readable(declare(settings(**SNAPSHOTS)).inputs) for settings in (development, production))
+    changes = dict.fromkeys(before.keys() - after.keys(), "removed")
+    for name, inputs in after.items():
+        old, new = (yaml.safe_dump(each, width=1000).splitlines() for each in (before.get(name, {}), inputs))
+        # Without the header and the line numbers, which other changes would move.
+        lines = ["..." if line.startswith("@@") else line for line in difflib.unified_diff(old, new, n=2)][3:]
+        if lines:
+            changes[name] = "\n".join(lines)
+    assert changes == snapshot
 
 
 @pytest.mark.parametrize("stack", STACKS)
