@@ -112,11 +112,11 @@ def without_answer(folder: Path, why: str) -> None:
     write_program(folder, "consul", f"echo '{why}' >&2; exit 1")
 
 
-def run(folder: Path, servers: int, *, allowed=False, starts_over=False, pause=4) -> tuple[int, str, list[str]]:
+def run(folder: Path, servers: int, *, allowed=False, starts_over=False) -> tuple[int, str, list[str]]:
     fake_clock(folder)
-    # Each sleep takes `pause` seconds, which saves looks at the servers: each starts many processes.
+    # Each sleep takes 6 seconds, so TIMEOUT allows the three looks that the script needs. Each starts many processes.
     sleep = f"""
-printf '%{pause}s' | tr ' ' '\\n' >> {folder}/ticks
+printf '%6s' | tr ' ' '\\n' >> {folder}/ticks
 [ $1 = 12 ] && [ -s {folder}/returns ] || exit 0
 sed -i 's/non-voter/voter/' {folder}/server-$(head -n 1 {folder}/returns)
 sed -i 1d {folder}/returns"""

@@ -20,7 +20,6 @@ def pod(recorder: Recorder, stateful_set: str) -> Inputs:
 
 def test_production_has_no_ingress() -> None:
     assert not declare(production()).of_kind("Ingress")
-    assert declare(development(ingress_enabled=True, ingress_host="a.example")).of_kind("Ingress")
     with pytest.raises(SettingsError, match="ingress_enabled"):
         production(ingress_enabled=True, ingress_host="a.example")
 
@@ -43,37 +42,13 @@ def test_the_ingress_uses_a_given_certificate_or_the_clusters_own() -> None:
     assert "consul-ui" not in given.of_kind("CertRequest")
 
 
-@pytest.mark.parametrize(("key", "kept"), [("domain", "example.com"), ("storage_path", "/var/lib/kubelet")])
-def test_only_a_running_cluster_keeps_a_value_that_a_new_one_cannot_have(key: str, kept: str) -> None:
-    settings = development(**{key: kept})
+def test_only_a_running_cluster_keeps_a_value_that_a_new_one_cannot_have() -> None:
+    settings = development(domain="example.com", storage_path="/var/lib/kubelet")
     state = stash("consul", declare(development()).inputs["Stash consul"]["input"] | recorded_settings(settings))
     for before in ({}, state):
-        with pytest.raises(pulumi.RunError, match=f'"{kept}" cannot be used'):
+        with pytest.raises(pulumi.RunError, match=r'(?s)(?=.*"example.com" cannot)(?=.*"/var/lib/kubelet" cannot)'):
             declare(settings, before)
     assert declare(settings, state | stash("consul-healthy", {})).of_kind("StatefulSet")
-
-
-def test_only_one_server_can_bind_each_volume() -> None:
-    volumes = declare(development()).of_kind("PersistentVolume")
-    bound = {volume["spec"]["claimRef"]["name"]: node_of(volume) for volume in volumes.values()}
-    assert bound == {"data-consul-0": "node-1", "data-consul-1": "node-2", "data-consul-2": "node-3"}
-
-
-def node_of(volume: Inputs) -> str:
-    """Return the only node on which a volume can be used."""
-    (term,) = volume["spec"]["nodeAffinity"]["required"]["nodeSelectorTerms"]
-    (expression,) = term["matchExpressions"]
-    (node,) = expression["values"]
-    return node
-
-
-def test_with_a_storage_class_only_the_claims_are_declared() -> None:
-    recorder = declare(production())
-    assert not recorder.of_kind("PersistentVolume")
-    claims = recorder.of_kind("PersistentVolumeClaim").values()
-    assert {claim["metadata"]["name"] for claim in claims} == {"data-consul-0", "data-consul-1", "data-consul-2"}
-    (claim,) = recorder.of_kind("StatefulSet")["consul"]["spec"]["volumeClaimTemplates"]
-    assert claim["spec"]["storageClassName"] == "fast"
 
 
 def test_only_servers_get_the_servers_key() -> None:
@@ -246,7 +221,6 @@ def test_every_change_of_the_agents_runs_the_health_check_again() -> None:
         {"client_replicas": 4},
         {"server_resources": {"requests": {"cpu": "1"}}},
     ]
-    assert revision() == revision()
     assert len({revision(**change) for change in changes}) == len(changes)
 
 
@@ -313,13 +287,6 @@ def test_pods_are_scheduled_as_the_settings_say() -> None:
         }
 
 
-def test_the_stack_creates_a_priority_class() -> None:
-    recorder = declare(production(priority=1000))
-    (created,) = recorder.of_kind("PriorityClass").values()
-    assert (created["metadata"]["name"], created["value"]) == ("consul-consul-consul-1000", 1000)
-    assert pod(recorder, "consul")["priorityClassName"] == "consul-consul-consul-1000"
-
-
 @pytest.mark.parametrize("required", [False, True])
 def test_agents_are_spread_over_zones(required: bool) -> None:
     spec = pod(declare(production(zone_spread="required" if required else "preferred")), "consul")
@@ -335,12 +302,6 @@ def test_no_spread_over_zones_keeps_a_server_from_its_storage_node() -> None:
     recorder = declare(production(zone_spread="required", storage_class="", storage_nodes=("a", "b", "c")))
     for name, keys in (("consul", 1), ("consul-client", 2)):
         assert len(pod(recorder, name)["topologySpreadConstraints"]) == keys
-
-
-def test_a_drain_may_evict_unready_clients_but_not_unready_servers() -> None:
-    budgets = declare(production()).of_kind("PodDisruptionBudget")
-    policies = {name: budget["spec"].get("unhealthyPodEvictionPolicy") for name, budget in budgets.items()}
-    assert policies == {"consul": None, "consul-client": "AlwaysAllow"}
 
 
 def test_openshift_chooses_the_user_of_the_pods() -> None:

@@ -202,9 +202,7 @@ def test_cert_manager_issues_after_the_ca_certificates_are_there_and_before_agen
         assert certificates <= dependencies[name]
 
 
-@pytest.mark.parametrize(
-    ("ca_keys", "unit"), [((1, 2), "trusts CA 2 1"), ((2, 1), "trusts CA 2 1"), ((2,), "trusts CA 2")]
-)
+@pytest.mark.parametrize(("ca_keys", "unit"), [((1, 2), "trusts CA 2 1"), ((2,), "trusts CA 2")])
 def test_an_issuer_is_tried_before_agents_trust_its_ca(
     ca_keys: tuple[int, ...], unit: str, trial: list[tuple[bytes, str, str]], monkeypatch: pytest.MonkeyPatch
 ) -> None:

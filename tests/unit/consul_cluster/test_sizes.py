@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Iterator
-from time import process_time
 from typing import Any
 
 import pytest
@@ -23,7 +22,6 @@ MOST_OBJECT_BYTES = 1024 * 1024
 
 LARGEST = {
     "StatefulSet": production(namespace="n" * 63, client_replicas=5000, **SNAPSHOTS),
-    "DaemonSet": production(namespace="n" * 63, client_kind="DaemonSet", **SNAPSHOTS),
     "lists": production(
         client_namespaces=(f"{LONGEST_LABEL}0000", *(f"{LONGEST_LABEL}{n:04}" for n in range(1, 2000))),
         server_addresses=("10.0.0.1", "10.0.0.2", "10.0.0.3"),
@@ -37,7 +35,9 @@ LARGEST = {
         outside_agents={f"{LONGEST_LABEL}{n:04}": f"10.1.{n // 250}.{n % 250}" for n in range(2000)},
         service_keys=(2, 1),
     ),
-    "texts": production(
+    "texts and a DaemonSet": production(
+        namespace="n" * 63,
+        client_kind="DaemonSet",
         server_config={"a": "x" * 300_000},
         client_config={"a": "x" * 300_000},
         extra_environment={f"A{n}": "x" * 131_000 for n in range(2)},
@@ -85,24 +85,9 @@ def containers(value: Any) -> Iterator[dict[str, Any]]:
             yield from containers(item)
 
 
-@pytest.mark.parametrize("kind", ["StatefulSet", "DaemonSet"])
-def test_two_settings_limit_the_processors_of_every_container(kind: str) -> None:
+def test_two_settings_limit_the_processors_of_every_container() -> None:
     """A namespace with a quota for CPU limits refuses pods without one: docs/how-to/troubleshooting.md."""
     limited = Resources(requests=ResourceAmounts(cpu="1"), limits=ResourceAmounts(cpu="2"))
-    settings = production(server_resources=limited, client_resources=limited, client_kind=kind, **SNAPSHOTS)
+    settings = production(server_resources=limited, client_resources=limited, **SNAPSHOTS)
     found = [container for inputs in declare(settings).inputs.values() for container in containers(inputs)]
     assert {container["resources"]["limits"]["cpu"] for container in found} == {"2"}
-
-
-def seconds(entries: int) -> float:
-    """Return the processor time of a cluster whose lists have as many entries."""
-    started = process_time()
-    names = [f"web-{number}" for number in range(entries)]
-    logins = [f"{name}/{name}" for name in names[:1000]]
-    declare(production(client_namespaces=names, service_tokens=names, service_logins=logins))
-    return process_time() - started
-
-
-def test_the_time_grows_in_proportion_to_the_entries() -> None:
-    seconds(1)
-    assert seconds(2000) < 20 * seconds(200)

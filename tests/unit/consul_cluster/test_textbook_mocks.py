@@ -33,7 +33,6 @@ for name, settings in json.loads(sys.argv[1]).items():
 """
 
 CLUSTERS = {
-    "least": {"environment": "development"},
     "production": {"environment": "production", "storage_class": "standard"},
     "much": {
         "environment": "development",

@@ -29,12 +29,9 @@ def with_edited_programs(monkeypatch, settings):
     return declare(settings, stash("other", 1)).inputs
 
 
-@pytest.mark.parametrize(
-    "settings", [development(ingress_enabled=True, ingress_host="consul.localhost"), production()], ids=["dev", "prod"]
-)
-def test_editing_the_programs_of_add_ons_changes_nothing_in_a_plain_cluster(monkeypatch, settings):
-    before = declare(settings).inputs
-    assert with_edited_programs(monkeypatch, settings) == before
+def test_editing_the_programs_of_add_ons_changes_nothing_in_a_plain_cluster(monkeypatch):
+    before = declare(production()).inputs
+    assert with_edited_programs(monkeypatch, production()) == before
 
 
 def test_editing_them_changes_a_mesh_but_restarts_no_agent(monkeypatch):

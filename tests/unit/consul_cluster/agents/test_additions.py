@@ -102,7 +102,11 @@ def test_registrations_that_acls_would_refuse_are_refused(key: str) -> None:
     with pytest.raises(RunError, match=f"must not have {key.lower()}, which need a token.* serviceTokens") as raised:
         declare(development(client_config=config))
     assert "f2f8c4a0" not in str(raised.value)
-    declare(development(client_config=config, acl_enabled=False))
+
+
+def test_registrations_are_allowed_without_acls() -> None:
+    config = {"services": {"name": "web"}, "Service": {"name": "web"}, "checks": {"name": "web"}}
+    assert declare(development(client_config=config, acl_enabled=False)).of_kind("StatefulSet")
 
 
 def test_no_added_variable_can_replace_one_of_the_agents() -> None:

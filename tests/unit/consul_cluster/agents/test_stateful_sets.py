@@ -17,10 +17,13 @@ def spec(stateful_set: str, **changes: Any) -> dict[str, Any]:
     return declare(development(**changes)).of_kind("StatefulSet")[stateful_set]["spec"]
 
 
-@pytest.mark.parametrize(("setting", "sent"), [("2", 2), ("25%", "25%"), ("100%", "100%")])
-def test_the_limit_for_clients_is_sent_as_kubernetes_expects_it(setting: str, sent: int | str) -> None:
-    strategy = spec("consul-client", client_max_unavailable=setting)["updateStrategy"]
-    assert strategy == {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": sent}}
+@pytest.mark.parametrize(("setting", "sent"), [("2", 2), ("25%", "25%")])
+def test_the_pace_of_clients_is_sent_as_kubernetes_expects_it(setting: str, sent: int | str) -> None:
+    pace = {"client_max_unavailable": setting, "client_min_ready_seconds": 10}
+    clients = spec("consul-client", **pace)
+    assert clients["updateStrategy"] == {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": sent}}
+    assert clients["minReadySeconds"] == 10
+    assert spec("consul", **pace) == spec("consul")
 
 
 def test_larger_volumes_leave_the_annotations_of_the_servers_alone() -> None:
@@ -38,19 +41,10 @@ def test_by_default_nothing_is_sent_that_needs_a_feature_gate() -> None:
     assert "updateStrategy" not in spec("consul-client")
 
 
-def test_only_clients_restart_several_at_once() -> None:
-    assert spec("consul", client_max_unavailable="2", client_min_ready_seconds=3) == spec("consul")
-
-
-@pytest.mark.parametrize(("multiplier", "failures"), [(1, None), (2, 6), (10, 30)])
+@pytest.mark.parametrize(("multiplier", "failures"), [(1, None), (10, 30)])
 def test_servers_stay_ready_during_an_election(multiplier: int, failures: int | None) -> None:
     (agent,) = spec("consul", raft_multiplier=multiplier)["template"]["spec"]["containers"]
     assert agent["readinessProbe"].get("failureThreshold") == failures
-
-
-def test_a_client_is_ready_for_as_long_as_set() -> None:
-    assert spec("consul-client")["minReadySeconds"] == 0
-    assert spec("consul-client", client_min_ready_seconds=10)["minReadySeconds"] == 10
 
 
 def live(limit: int | str | None) -> StatefulSetSpec:

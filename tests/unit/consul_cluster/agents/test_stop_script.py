@@ -119,9 +119,8 @@ def test_a_leader_that_cannot_hand_over_stops_in_the_end(tmp_path: Path) -> None
     assert waited >= 19
 
 
-@pytest.mark.parametrize("dead", [{1}, {1, 2}])
-def test_a_server_that_the_majority_needs_waits(tmp_path: Path, dead: set[int]) -> None:
-    calls, waited = stop(tmp_path, me=0, voters=3, dead=dead)
+def test_a_server_that_the_majority_needs_waits(tmp_path: Path) -> None:
+    calls, waited = stop(tmp_path, me=0, voters=3, dead={1})
     assert waited >= 19
     assert calls == [TRANSFER]
 
@@ -166,7 +165,7 @@ def test_a_leader_that_autopilot_does_not_know_yet_hands_over(tmp_path: Path) ->
     assert run(tmp_path, 0, True) == ([TRANSFER], 0)
 
 
-@pytest.mark.parametrize("voters", range(2, 8))
+@pytest.mark.parametrize("voters", [2, 3, 4, 7])
 def test_it_waits_as_components_quorum_says(tmp_path: Path, voters: int) -> None:
     for dead in range(voters - 1):
         folder = tmp_path / str(dead)

@@ -63,6 +63,12 @@ def test_calls_share_a_limit(tmp_path):
     assert not (tmp_path / "called").exists()
 
 
+def test_a_call_that_hangs_is_ended(tmp_path):
+    write_program(tmp_path, "kubectl", "exec sleep 30")
+    with pytest.raises(KubectlError, match="did not answer"):
+        Kubectl(seconds=0.2).run("get")
+
+
 def test_errors_in_another_encoding_are_a_message(tmp_path):
     write_program(tmp_path, "kubectl", r"printf 'Anmeldung ung\374ltig\n' >&2; exit 1")
     with pytest.raises(KubectlError, match=r"kubectl failed: Anmeldung ung.ltig"):

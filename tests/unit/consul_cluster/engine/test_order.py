@@ -32,16 +32,17 @@ AFTER = ["StatefulSet consul-client", "Job consul-health", "Stash consul-healthy
 @pytest.mark.parametrize(
     ("change", "steps"),
     [
-        ({}, ["SecretPatch consul-agent-acl", "StatefulSet consul", "Job consul-acl"]),
-        ({"ca_keys": (1, 2)}, ["SecretPatch consul-agent-acl", "StatefulSet consul", "Job consul-acl"]),
-        ({"gossip_keys": (1, 2)}, ["SecretPatch consul-agent-acl", "StatefulSet consul", "Job consul-acl"]),
+        (
+            {"ca_keys": (1, 2), "gossip_keys": (1, 2)},
+            ["SecretPatch consul-agent-acl", "StatefulSet consul", "Job consul-acl"],
+        ),
         ({"agent_keys": (2, 1)}, ["Job consul-acl", "SecretPatch consul-agent-acl", "StatefulSet consul"]),
         (
             {"agent_keys": (1, 2), "allow_degraded": True},
             ["SecretPatch consul-agent-acl", "StatefulSet consul", "Job consul-acl"],
         ),
     ],
-    ids=["other settings", "another CA", "another gossip key", "other tokens", "other tokens, and servers are missing"],
+    ids=["other keys", "other tokens", "other tokens, and servers are missing"],
 )
 def test_tokens_exist_before_agents_use_them(change: dict[str, Any], steps: list[str]) -> None:
     state = stash("consul", declare(production()).inputs["Stash consul"]["input"]) | stash("consul-healthy", {})

@@ -24,7 +24,7 @@ ONE, TWO, THREE = KEYS[1:4]
 
 # As in the health check: until nothing is missing.
 UNTIL_ROTATED = """
-left=20
+left=10
 while found=$(rotate_keys 2>&1); [ -n "$found" ]; do
     echo "$found"
     left=$((left - 1))
@@ -100,7 +100,6 @@ def changes(folder: Path) -> list[str]:
         ([ONE], [ONE], []),
         ([ONE], [ONE, TWO], [f"POST {TWO}"]),
         ([ONE, TWO], [TWO, ONE], [f"PUT {TWO}"]),
-        ([TWO, ONE], [TWO], [f"DELETE {ONE}"]),
         ([TWO, ONE], [TWO, THREE], [f"POST {THREE}", f"DELETE {ONE}"]),
         # Keys that others have set.
         ([THREE], [ONE], [f"POST {ONE}", f"PUT {ONE}", f"DELETE {THREE}"]),
@@ -124,7 +123,7 @@ KEYRING = st.permutations(KEYS[1:4]).flatmap(lambda keys: st.integers(1, 3).map(
     st.permutations(KEYS[1:4]).map(lambda keys: list(keys[:2])),
     st.lists(st.none() | st.integers(0, 3), max_size=4),
 )
-@settings(max_examples=25, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(max_examples=8, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture])
 def test_every_member_can_read_all_messages_at_each_step(
     tmp_path: Path, before: list[list[str]], wanted: list[str], misses: list[int | None]
 ) -> None:

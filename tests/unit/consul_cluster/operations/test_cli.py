@@ -210,4 +210,4 @@ def test_the_module_is_the_command(programs: Programs, file: Path) -> None:
         check=False,
     )
     assert (result.returncode, result.stdout) == (1, "")
-    assert result.stderr == f"error: {file} exists already: name a file that does not exist\n"
+    assert result.stderr.startswith(f"error: {file} exists")

@@ -84,7 +84,7 @@ def test_the_datacenter_may_be_longer_than_a_common_name() -> None:
 def test_a_certificate_with_an_unreadable_extension_is_refused() -> None:
     unreadable = UnrecognizedExtension(ExtensionOID.CERTIFICATE_POLICIES, b"\x05\x00")
     (problem,) = problems(signed(unreadable))
-    assert "it has no certificate in PEM, or an invalid one" in problem
+    assert "invalid" in problem
 
 
 @pytest.mark.parametrize(

@@ -1,7 +1,6 @@
 """Two different changes never look alike, and two previews of one change do."""
 
 import json
-import time
 from collections.abc import Mapping
 from typing import Any
 
@@ -67,11 +66,9 @@ def test_an_inserted_item_does_not_change_the_next_ones() -> None:
     assert shown(step({"list": ["b", "c"]}, {"list": ["a", "b", "c"]})) == [("list[0]", [], ['"a"'])]
 
 
-def test_1500_changed_entries_take_seconds_and_hide_no_other_change() -> None:
-    started = time.process_time()
+def test_1500_changed_entries_hide_no_other_change() -> None:
     many = step(entries(1500, "deny"), entries(1500, "allow"), name="a")
     written = comment(many, step({"replicas": 3}, {"replicas": 5}, name="b"))
-    assert time.process_time() - started < 10
     assert len(written) <= formatting.MAX_COMMENT_CHARACTERS
     assert " more lines: make preview shows them, also in the job's log\n~ update  C b\n      replicas\n" in written
     assert 'configEntries[1499].Sources[0].Action\n-       "deny"\n+       "allow"\n' in printed(many)

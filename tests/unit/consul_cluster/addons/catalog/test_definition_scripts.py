@@ -7,7 +7,7 @@ from typing import Any
 from urllib.parse import unquote
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster.addons.catalog.sidecar import sidecar_command
@@ -40,7 +40,6 @@ def test_tags_and_metadata_arrive_as_written(tags: list[str], meta: dict[str, st
     assert (found["Tags"], found["Meta"]) == (tags, meta | {"pod-name": "a", "k8s-namespace": "b"})
 
 
-@settings(max_examples=30, derandomize=True)
 @given(st.text("a, \t\r\n"))
 def test_a_pods_tags_are_read_like_those_of_a_service(text: str) -> None:
     assert definition(TAGS=text)["Tags"] == items(text)

@@ -1,7 +1,6 @@
 """The preview's warnings about services in intentions that nothing knows, with a fake `kubectl`."""
 
 import json
-import time
 from pathlib import Path
 from typing import Any
 
@@ -87,22 +86,11 @@ def test_a_namespace_that_does_not_answer_matters_only_if_a_service_is_missing(c
     assert "were not checked" in warnings(intentions={"db": ["web"]}, **REGISTERING)[0]
 
 
-@pytest.mark.parametrize(
-    ("program", "reason"),
-    [
-        ("echo no context >&2; exit 1", "kubectl failed: no context"),
-        ("[ $1 = config ] || exec /bin/sleep 30", "not answer within 10 s"),
-    ],
-)
-def test_without_a_cluster_there_is_one_warning(
-    calls: Path, monkeypatch: pytest.MonkeyPatch, program: str, reason: str
-) -> None:
-    write_program(calls.parent, "kubectl", program)
-    started = time.monotonic()
+def test_without_a_cluster_there_is_one_warning(calls: Path) -> None:
+    write_program(calls.parent, "kubectl", "echo no context >&2; exit 1")
     (warning,) = warnings(intentions={"db": ["wbe"]}, service_tokens=["web"], **REGISTERING)
     assert "db, wbe (did you mean web?). The annotations of pods were not checked" in warning
-    assert warning.endswith(reason)
-    assert time.monotonic() - started < 20
+    assert warning.endswith("kubectl failed: no context")
 
 
 def test_make_preview_calls_no_cluster(calls: Path, monkeypatch: pytest.MonkeyPatch) -> None:

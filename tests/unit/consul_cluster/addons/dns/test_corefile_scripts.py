@@ -5,7 +5,7 @@ import sys
 from pathlib import Path
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.addons.dns.cluster_dns import PROGRAM
@@ -134,8 +134,12 @@ def test_the_check_names_the_cause(tmp_path: Path, corefile: str, lookup: str, c
     assert message in result[1]
 
 
-@settings(max_examples=20, deadline=None, derandomize=True)
-@given(st.text('\n\t "\\%$*&[]{}#nü', min_size=1))
+SPECIAL = '\n\t "\\%$*&[]{}#nü'
+
+
+@settings(max_examples=5)
+@given(st.text(SPECIAL, min_size=1))
+@example(SPECIAL)
 def test_the_text_of_others_is_kept(tmp_path_factory: pytest.TempPathFactory, others: str) -> None:
     _, _, added = run(tmp_path_factory.mktemp("add"), others)
     assert added == BLOCK + others

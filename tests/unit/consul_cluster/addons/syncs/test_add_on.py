@@ -10,6 +10,8 @@ from tests.support.graph import EVERYTHING, declare, development
 
 SYNCS = {"consul-sync": "services", "consul-mesh-sync": "mesh", "consul-rules-sync": "teams"}
 IMAGE = "mirror.example.com/python:3.12.1"
+ALL_SYNCS = {key: EVERYTHING[key] for key in ("client_namespaces", "mesh_namespaces", "config_entries")}
+ALL_SYNCS |= {"register_pods": True, "register_services": True, "team_rules": True, "sync_image": IMAGE}
 
 
 def test_a_cluster_without_syncs_does_not_name_their_image():
@@ -19,7 +21,7 @@ def test_a_cluster_without_syncs_does_not_name_their_image():
 
 @pytest.mark.parametrize(("name", "package"), SYNCS.items())
 def test_a_sync_waits_for_the_check_of_its_image_and_has_all_its_modules(name, package, tmp_path):
-    declared = declare(development(**EVERYTHING, sync_image=IMAGE))
+    declared = declare(development(**ALL_SYNCS))
     pod, check = (
         declared.inputs[each]["spec"]["template"]["spec"] for each in (f"Deployment {name}", "Job consul-sync-image")
     )
@@ -42,5 +44,5 @@ def test_the_check_says_what_an_image_lacks(before, message):
 
 
 def test_a_failed_check_of_an_add_on_leaves_the_pre_flight_check_to_the_next_update():
-    before = declare(development(**EVERYTHING)).dependencies["Job consul-preflight"]
+    before = declare(development(**ALL_SYNCS)).dependencies["Job consul-preflight"]
     assert {"Job consul-sync-image", "Job consul-tracing"} <= before

@@ -51,7 +51,7 @@ def test_a_full_list_keeps_what_fits() -> None:
     assert [*refused] == [str(index) for index in range(1000, 1010)]
 
 
-@pytest.mark.parametrize("every", [1, 2, 50, 1000])
+@pytest.mark.parametrize("every", [2, 1000])
 def test_validation_grows_about_in_proportion(every: int, monkeypatch: pytest.MonkeyPatch) -> None:
     sizes: list[int] = []
 

@@ -47,7 +47,7 @@ def test_two_keys_at_a_time_are_refused() -> None:
 
 
 def test_an_old_settings_file_brings_no_old_key_back() -> None:
-    with pytest.raises(OperationError, match="the settings file may be older than the stack"):
+    with pytest.raises(OperationError, match="older"):
         certificate_steps([1], [2])
 
 

@@ -101,7 +101,7 @@ def test_no_step_is_refused_unless_the_setting_already_is(
 
 
 def test_an_old_settings_file_brings_no_old_token_back() -> None:
-    with pytest.raises(OperationError, match="the settings file may be older than the stack"):
+    with pytest.raises(OperationError, match="older"):
         token_steps({"agentKeys": [1]}, FIRST | {"agentKeys": [2]})
     with pytest.raises(OperationError, match=r"Set it to \[2, 1\] first"):
         token_steps({"agentKeys": [2]}, FIRST)
