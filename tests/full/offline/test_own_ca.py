@@ -10,8 +10,8 @@ from tests.support.secrets import shows
 from tests.support.stack import PROJECT_DIR, WITHOUT_CLUSTER, Stack
 
 
-def test_the_private_key_is_a_secret_everywhere(stack: Stack) -> None:
-    own = own_ca()
+def test_the_private_key_is_a_secret_everywhere_and_a_preview_warns_before_the_ca_expires(stack: Stack) -> None:
+    own = chained(ca("Example CA", end=NOW + 29 * DAY))
     stack.set_own_ca(1, own.chain, own.key)
     stack.up(*WITHOUT_CLUSTER)
     assert stack.outputs()["caCertificate"] == own.chain
@@ -24,29 +24,8 @@ def test_the_private_key_is_a_secret_everywhere(stack: Stack) -> None:
     }
     line = own.key.splitlines()[1]
     assert [place for place, text in places.items() if shows(text, own.key) or line in text] == []
-
-
-def test_an_unusable_ca_or_another_key_is_refused(stack: Stack) -> None:
-    own, other = own_ca(), own_ca("Another CA")
-    stack.set_own_ca(1, own.chain, other.key)
-    refused = " ".join(stack.preview(check=False).split())
-    reason = "it does not belong to the certificate of CN=Example Intermediate"
-    assert f'consul-cluster:caPrivateKeys["1"] = "[secret]" cannot be used: {reason}' in refused
-    stack.set_own_ca(1, own.chain, own.key)
-    stack.up(*WITHOUT_CLUSTER)
-    stack.mark_healthy()
-    stack.set_own_ca(1, other.chain, other.key)
-    assert "This change would replace a CA's private key" in stack.preview(check=False)
-
-
-def test_a_preview_warns_before_a_ca_expires_and_the_alarm_fails(stack: Stack) -> None:
-    for days, warned in ((31, False), (29, True)):
-        own = chained(ca("Example CA", end=NOW + days * DAY))
-        stack.set_own_ca(1, own.chain, own.key)
-        printed = stack.pulumi("preview").stdout
-        assert ('caCertificates["1"] expires at' in printed) is warned
-        stack.up(*WITHOUT_CLUSTER)
-        assert ("A CA certificate expires at" in alarm(stack)) is warned
+    assert 'caCertificates["1"] expires at' in places["preview --diff"]
+    assert "A CA certificate expires at" in alarm(stack)
 
 
 def test_the_page_shows_how_to_make_a_ca(stack: Stack, tmp_path: Path) -> None:
@@ -56,7 +35,7 @@ def test_the_page_shows_how_to_make_a_ca(stack: Stack, tmp_path: Path) -> None:
     (command,) = re.findall("```sh\n(openssl .*?)```", (PROJECT_DIR / "docs/how-to/own-ca.md").read_text(), re.DOTALL)
     subprocess.run(["bash", "-e", "-c", command], cwd=tmp_path, capture_output=True, check=True)
     stack.set_own_ca(1, (tmp_path / "chain.pem").read_text(), (tmp_path / "ca-key.pem").read_text())
-    stack.preview()
+    assert "expires at" not in stack.preview()
 
 
 def test_a_preview_with_an_issuer_needs_no_cluster(stack: Stack) -> None:

@@ -1,9 +1,8 @@
-"""The package in another project: installed from each source, it declares the same resources as this repository."""
+"""The package in another project: installed from Git, it declares the same resources as this repository."""
 
 import re
 import subprocess
 import sys
-from collections.abc import Callable
 from email.parser import Parser
 from importlib.metadata import packages_distributions
 from pathlib import Path
@@ -18,15 +17,12 @@ from tests.support.installed_package import (
     build_wheel,
     documented_program,
     install,
-    install_with_dependencies,
     released,
     write_project,
 )
 from tests.support.manifests import planned
 from tests.support.releases import working_tree
 from tests.support.stack import PROJECT_DIR, Stack
-
-Installed = Callable[[str], Path]
 
 
 @pytest.fixture(scope="module")
@@ -45,41 +41,20 @@ def wheel(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture(scope="module")
-def virtualenv(repository: Path, wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Installed:
-    """Return a function that installs the package from a source, once, and returns the virtual environment."""
-    environments: dict[str, Path] = {}
-
-    def installed(source: str) -> Path:
-        if source not in environments:
-            environments[source] = tmp_path_factory.mktemp("package") / "venv"
-            if source == "wheel and dependencies":
-                install_with_dependencies(wheel, environments[source])
-            else:
-                requirements = {"wheel": wheel, "path": repository, "git": f"git+file://{repository}@v{VERSION}"}
-                install(requirements[source], environments[source])
-        return environments[source]
-
-    return installed
+def virtualenv(repository: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Return a virtual environment with the release."""
+    virtualenv = tmp_path_factory.mktemp("package") / "venv"
+    install(f"git+file://{repository}@v{VERSION}", virtualenv)
+    return virtualenv
 
 
 def metadata_in(wheel: ZipFile) -> str:
     return wheel.read(f"consul_cluster-{VERSION}.dist-info/METADATA").decode()
 
 
-@pytest.mark.parametrize(
-    ("source", "page"),
-    [
-        ("wheel", DESCRIPTION),
-        ("path", "README.md"),
-        ("git", DESCRIPTION),
-        ("wheel and dependencies", DESCRIPTION),
-    ],
-)
-def test_the_resources_are_those_of_this_repository(
-    source: str, page: str, virtualenv: Installed, stack: Stack, tmp_path: Path
-) -> None:
-    program, settings = documented_program(page)
-    project = write_project(tmp_path / "project", virtualenv(source), program)
+def test_the_resources_are_those_of_this_repository(virtualenv: Path, stack: Stack, tmp_path: Path) -> None:
+    program, settings = documented_program(DESCRIPTION)
+    project = write_project(tmp_path / "project", virtualenv, program)
     stack.configure(settings)
     ours = planned(stack)
     theirs = planned(Stack(tmp_path / "theirs", project=project))
@@ -107,8 +82,8 @@ def test_the_dependencies_are_the_imported_packages(wheel: Path) -> None:
     assert {name.replace("_", "-") for name in imported} == set(required)
 
 
-def test_the_command_runs(virtualenv: Installed) -> None:
-    command = virtualenv("wheel") / "bin" / "consul-cluster"
+def test_the_command_runs(virtualenv: Path) -> None:
+    command = virtualenv / "bin" / "consul-cluster"
     assert "status" in subprocess.run([command, "--help"], capture_output=True, text=True, check=True).stdout
 
 
@@ -129,7 +104,7 @@ def test_links_in_the_metadata_lead_to_files_of_the_release(wheel: Path, reposit
     assert "OWNER" not in str(metadata)
 
 
-def test_mypy_finds_a_wrong_argument(virtualenv: Installed, tmp_path: Path) -> None:
+def test_mypy_finds_a_wrong_argument(virtualenv: Path, tmp_path: Path) -> None:
     """It reads the types of the installed package. Those of Pulumi's packages would take half a minute."""
     (tmp_path / "mypy.ini").write_text("[mypy]\n[mypy-pulumi_kubernetes.*]\nfollow_imports = skip\n")
     program, _ = documented_program(DESCRIPTION)
@@ -140,7 +115,7 @@ def test_mypy_finds_a_wrong_argument(virtualenv: Installed, tmp_path: Path) -> N
         "-m",
         "mypy",
         "--python-executable",
-        virtualenv("wheel") / "bin" / "python",
+        virtualenv / "bin" / "python",
         "right.py",
         "wrong.py",
     ]

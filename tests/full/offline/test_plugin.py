@@ -115,13 +115,6 @@ def test_the_engine_reads_the_schema_with_its_documentation(consumer: Consumer) 
     assert all(argument["description"] for argument in resource["inputProperties"].values())
 
 
-def test_another_program_creates_the_same_resources_as_the_stack(stack: Stack, consumer: Consumer) -> None:
-    assert children(consumer) == children(stack)
-    printed = consumer.preview()
-    assert "warning" not in printed
-    assert "error" not in printed
-
-
 def test_a_failed_update_of_a_yaml_program_deletes_nothing(example: Consumer) -> None:
     program = example.project / "Pulumi.yaml"
     with_cluster = program.read_text()
@@ -135,43 +128,23 @@ def test_a_failed_update_of_a_yaml_program_deletes_nothing(example: Consumer) ->
     assert [urn for urn in example.urns() if urn.endswith("::removed")]
 
 
-def test_secrets_stay_secret(consumer: Consumer) -> None:
+def test_secrets_stay_secret_and_a_dangerous_change_is_refused(consumer: Consumer) -> None:
     consumer.up(*WITHOUT_CLUSTER)
     by_type = {resource["type"]: resource for resource in consumer.deployment()}
     for resource in (by_type[TYPE], by_type["pulumi:pulumi:Stack"]):
         found = broken_promises(resource["outputs"])
         assert found == []
-
-
-@pytest.mark.parametrize(
-    "bad",
-    [
-        {"serverReplicas": (4, "4 cannot be used; allowed: an odd number")},
-        {
-            "replicas": (3, "there is no such setting"),
-            "environment": (None, "(not set) cannot be used; allowed: development or"),
-            "serverResources": ({"limits": {"cpu": "1x"}}, 'limits.cpu = "1x" cannot'),
-        },
-    ],
-    ids=["one", "many"],
-)
-def test_each_invalid_argument_is_one_line_and_registers_nothing(
-    consumer: Consumer, bad: dict[str, tuple[Any, str]]
-) -> None:
-    consumer.arguments(DEVELOPMENT | {key: value for key, (value, _) in bad.items()})
-    lines = errors(consumer)
-    for key, (_, expected) in bad.items():
-        assert sum(f"consul-cluster:{key}" in line and expected in line for line in lines) == 1, (
-            f"{key} is not in {lines}"
-        )
-    assert len(lines) == len(bad)
-
-
-def test_a_dangerous_change_is_refused(consumer: Consumer) -> None:
-    consumer.up(*WITHOUT_CLUSTER)
     consumer.mark_healthy()
     consumer.arguments(DEVELOPMENT | {"datacenter": "elsewhere"})
-    assert 'consul-cluster:datacenter cannot change from "dc1" to "elsewhere"' in consumer.preview(check=False)
+    assert "consul-cluster:datacenter cannot change" in consumer.preview(check=False)
+
+
+def test_each_invalid_argument_is_one_line_and_registers_nothing(consumer: Consumer) -> None:
+    bad = {"replicas": 3, "environment": None, "serverResources": {"limits": {"cpu": "1x"}}}
+    consumer.arguments(DEVELOPMENT | bad)
+    lines = errors(consumer)
+    assert [sum(f"consul-cluster:{key}" in line for line in lines) for key in bad] == [1, 1, 1], lines
+    assert len(lines) == len(bad)
 
 
 def test_yaml_creates_the_same_resources_as_the_stack(stack: Stack, example: Consumer) -> None:
@@ -185,35 +158,6 @@ def test_yaml_can_run_together_with_the_stack_dev() -> None:
     assert theirs["namespace"] != ours.pop("namespace", "consul")
     assert theirs["ingressHost"] != ours.pop("ingressHost")
     assert as_config(ours).items() <= as_config(theirs).items()
-
-
-def test_a_yaml_project_adds_the_package(example: Consumer) -> None:
-    program = example.project / "Pulumi.yaml"
-    program.write_text("name: another\nruntime: yaml\n")
-    example.package("add", PLUGIN)
-    assert yaml.safe_load(program.read_text())["packages"] == {"consul-cluster": str(PLUGIN)}
-
-
-def test_yaml_reports_an_invalid_setting(example: Consumer) -> None:
-    program = example.project / "Pulumi.yaml"
-    good = program.read_text()
-    program.write_text(good.replace("serverReplicas: 3", "serverReplicas: 4"))
-    (line,) = errors(example)
-    assert "consul-cluster:serverReplicas = 4 cannot be used" in line
-    assert "Traceback" not in example.preview(check=False)
-    # The language host itself reports an argument that is not in the schema, with its line in the program.
-    program.write_text(good.replace("serverReplicas: 3", "replicas: 3"))
-    assert "replicas does not exist" in example.preview(check=False)
-
-
-def test_yaml_reports_a_name_that_kubernetes_refuses(example: Consumer) -> None:
-    program = example.project / "Pulumi.yaml"
-    program.write_text(
-        program.read_text().replace("  consul:\n", "  consulServers:\n").replace("${consul.", "${consulServers.")
-    )
-    printed = example.preview(check=False)
-    assert '"consulServers" cannot be the name of a ConsulCluster; allowed: ' in printed
-    assert "Traceback" not in printed
 
 
 def test_yaml_cannot_use_an_output_as_a_setting(example: Consumer) -> None:

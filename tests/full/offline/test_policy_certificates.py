@@ -7,6 +7,7 @@ import pytest
 
 from tests.support.own_ca import DAY, NOW, ca
 from tests.support.policies import alarm
+from tests.support.settings import DEVELOPMENT
 from tests.support.stack import WITHOUT_CLUSTER, Stack
 
 
@@ -14,11 +15,18 @@ def in_days(days: int) -> str:
     return (datetime.datetime.now(datetime.UTC) + datetime.timedelta(days=days)).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
 
 
-def test_the_alarm_fails_30_days_before_a_certificate_expires(stack: Stack) -> None:
-    """The test changes the outputs in the state instead of waiting."""
+@pytest.fixture(scope="module")
+def first_state(tmp_path_factory):
+    """Return a stack with certificates, and its exported state. Each test imports a changed copy."""
+    stack = Stack(tmp_path_factory.mktemp("certificates"))
+    stack.configure(DEVELOPMENT)
     stack.up(*WITHOUT_CLUSTER)
-    assert alarm(stack) == ""
-    exported = json.loads(stack.pulumi("stack", "export").stdout)
+    return stack, stack.pulumi("stack", "export").stdout
+
+
+def test_the_alarm_fails_30_days_before_a_certificate_expires(first_state) -> None:
+    """The test changes the outputs in the state instead of waiting."""
+    stack, exported = first_state[0], json.loads(first_state[1])
     (root,) = (
         resource for resource in exported["deployment"]["resources"] if resource["type"] == "pulumi:pulumi:Stack"
     )
@@ -31,6 +39,7 @@ def test_the_alarm_fails_30_days_before_a_certificate_expires(stack: Stack) -> N
         stack.pulumi("stack", "import", "--file", str(file))
         return alarm(stack)
 
+    assert alarm_with() == ""
     assert alarm_with(serverCertificateExpiry=in_days(31)) == ""
     assert "The servers' certificate expires at" in alarm_with(serverCertificateExpiry=in_days(29))
     assert alarm_with(serverCertificateExpiry="") == "", "cert-manager renews the certificates"
@@ -41,10 +50,9 @@ def test_the_alarm_fails_30_days_before_a_certificate_expires(stack: Stack) -> N
 
 
 @pytest.mark.parametrize("days", [183, 182], ids=["before the window", "in the window"])
-def test_expecting_no_changes_fails_once_a_renewal_is_due(stack: Stack, days: int) -> None:
+def test_expecting_no_changes_fails_once_a_renewal_is_due(first_state, days: int) -> None:
     """Renewal is due after half a year. The test changes the certificate's end in the state instead of waiting."""
-    stack.up(*WITHOUT_CLUSTER)
-    exported = json.loads(stack.pulumi("stack", "export").stdout)
+    stack, exported = first_state[0], json.loads(first_state[1])
     (certificate,) = [
         resource
         for resource in exported["deployment"]["resources"]

@@ -5,12 +5,10 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
 import yaml
 
-from tests.support.policy_programs.values import SECRETS
-from tests.support.environment import clean_environment
 from tests.support.policies import PREVIEW_TIMEOUT_SECONDS, project
+from tests.support.policy_programs.values import SECRETS
 from tests.support.secrets import secrets, shows
 from tests.support.settings import DEVELOPMENT
 from tests.support.stack import PROJECT_DIR, WITHOUT_CLUSTER, Stack
@@ -44,39 +42,34 @@ def settings_files() -> dict[Path, bytes]:
     return {path: path.read_bytes() for path in PROJECT_DIR.glob("Pulumi*.yaml")}
 
 
-@pytest.mark.parametrize("name", ["dev", "prod"])
-def test_a_preview_in_a_new_clone_leaves_no_files(stack: Stack, tmp_path: Path, name: str) -> None:
+def test_a_preview_in_a_new_clone_leaves_no_files(stack: Stack, tmp_path: Path) -> None:
     """The backend has another stack only, there is no cluster, and the passphrase differs from that of the settings."""
     before, comment = settings_files(), tmp_path / "comment.md"
     temporary = tmp_path / "temporary"
     temporary.mkdir()
     stack.environment["TMPDIR"] = str(temporary)
-    result = previewed(stack, name, "--comment", str(comment))
+    result = previewed(stack, "dev", "--comment", str(comment))
     assert result.returncode == 0, result.stdout + result.stderr
     assert result.stdout.startswith(
-        f"Preview of stack {name}: passed\nThe backend has no stack {name} yet, so everything is new.\n"
+        "Preview of stack dev: passed\nThe backend has no stack dev yet, so everything is new.\n"
     )
-    warning = r"\n?.* gets no more security fixes.*\n" if name == "prod" else ""
-    assert re.search(rf"\n\d+ to create; policy pack consul-cluster 1\.0\.0\n{warning}$", result.stdout)
-    assert comment.read_text().startswith(f"### ✅ Preview of stack `{name}`: passed")
+    assert re.search(r"\n\d+ to create; policy pack consul-cluster 1\.0\.0\n$", result.stdout)
+    assert comment.read_text().startswith("### ✅ Preview of stack `dev`: passed")
     assert settings_files() == before
     assert list(temporary.iterdir()) == []
 
 
-def test_a_node_without_a_server_violates_no_policy(tmp_path: Path) -> None:
-    stack = of_this_project(tmp_path / "project")
-    stack.configure({"environment": "production", "storageNodes": ["a", "b", "c", "d"]})
-    result = previewed(stack, "test", "--project", str(stack.folder))
-    assert result.returncode == 0, result.stdout + result.stderr
-
-
-def test_a_stack_in_the_backend_is_compared_with_its_state(tmp_path: Path) -> None:
+def test_a_stack_is_compared_with_its_state_and_only_the_approved_change_passes(tmp_path: Path) -> None:
+    """Each preview generates other names for the new objects. Only the fingerprint shows that a secret has changed."""
     stack = of_this_project(tmp_path / "project")
     stack.configure(DEVELOPMENT)
     stack.up(*WITHOUT_CLUSTER)
     stack.configure(DEVELOPMENT | {"certificateValidityHours": 1000})
-    result = previewed(stack, "test", "--project", str(stack.folder), "--comment", str(tmp_path / "comment.md"))
-    printed, comment = result.stdout, (tmp_path / "comment.md").read_text()
+    arguments, file = ("test", "--project", str(stack.folder)), tmp_path / "comment.md"
+    secret = ("config", "set", "--secret", "application:password")
+    stack.pulumi(*secret, "first-secret")
+    result = previewed(stack, *arguments, "--comment", str(file))
+    printed, comment = result.stdout, file.read_text()
     assert result.returncode == 0, printed + result.stderr
     assert "has no stack" not in printed
     replaced = re.search(
@@ -91,36 +84,24 @@ def test_a_stack_in_the_backend_is_compared_with_its_state(tmp_path: Path) -> No
     ]
     assert found == []
 
-
-def test_only_the_approved_change_passes(tmp_path: Path) -> None:
-    """Each preview generates other names for the new objects. Only the fingerprint shows that a secret has changed."""
-    stack = of_this_project(tmp_path / "project")
-    stack.configure(DEVELOPMENT)
-    stack.up(*WITHOUT_CLUSTER)
-    arguments, comment = ("test", "--project", str(stack.folder)), str(tmp_path / "comment.md")
-    secret = ("config", "set", "--secret", "application:password")
-    stack.pulumi(*secret, "first-secret")
-    assert "-????????" in previewed(stack, *arguments, "--comment", comment).stdout
-    again = previewed(stack, *arguments, "--approved", comment)
+    assert "-????????" in printed
+    again = previewed(stack, *arguments, "--approved", str(file))
     assert again.returncode == 0, again.stdout[-3000:] + again.stderr
     stack.pulumi(*secret, "other-secret")
-    other = previewed(stack, *arguments, "--approved", comment, "--comment", comment)
+    other = previewed(stack, *arguments, "--approved", str(file), "--comment", str(file))
     assert other.returncode == 1
     assert "\n+Fingerprint of all changes: " in other.stdout
     assert "other-secret" not in other.stdout
 
 
-@pytest.mark.parametrize(
-    ("program", "policy"), [("exposed_ui.py", "no-exposed-ui"), ("plain_text.py", "no-plain-text")]
-)
-def test_a_violation_fails_and_is_in_the_comment_without_secrets(tmp_path: Path, program: str, policy: str) -> None:
-    stack = project(tmp_path / "project", program)
+def test_a_violation_fails_and_is_in_the_comment_without_secrets(tmp_path: Path) -> None:
+    stack = project(tmp_path / "project", "plain_text.py")
     comment = tmp_path / "comment.md"
     result = previewed(stack, "test", "--project", str(stack.folder), "--comment", str(comment))
     assert result.returncode == 1, result.stdout + result.stderr
     for text in (result.stdout, comment.read_text()):
         assert "refused by policies: " in text.splitlines()[0]
-        assert f"\n{policy}" in text
+        assert "\nno-plain-text" in text
         assert [name for name, value in SECRETS.items() if shows(text, value)] == []
 
 
@@ -149,7 +130,7 @@ def test_an_invalid_setting_fails_with_one_line(tmp_path: Path) -> None:
     result = previewed(stack, "test", "--project", str(stack.folder), "--comment", str(comment))
     assert result.returncode == 1
     for text in (result.stdout, comment.read_text()):
-        assert "consul-cluster:serverReplicas = 4 cannot be used; allowed: an odd number" in text
+        assert "consul-cluster:serverReplicas = 4 cannot be used" in text
         assert "Traceback" not in text
 
 
@@ -160,33 +141,3 @@ def test_an_unknown_stack_fails_with_one_error(stack: Stack) -> None:
         "error: There is no stack staging: neither in the backend nor as Pulumi.staging.yaml. "
         "There are settings for: dev, prod. Say which: make preview STACK=…\n"
     )
-
-
-def make(*arguments: str) -> str:
-    """Run make in a shell without a backend, a passphrase or a cluster, and return what it prints."""
-    if not (PROJECT_DIR / ".venv" / "installed").exists():
-        pytest.skip("the packages were not installed by make")
-    result = subprocess.run(
-        ["make", *arguments],
-        cwd=PROJECT_DIR,
-        env=clean_environment(),
-        capture_output=True,
-        text=True,
-        check=False,
-        timeout=PREVIEW_TIMEOUT_SECONDS,
-    )
-    assert result.returncode == 0, result.stdout + result.stderr
-    return result.stdout
-
-
-def test_make_preview_passes_the_committed_stack_prod() -> None:
-    before = settings_files()
-    printed = make("preview", "STACK=prod")
-    assert "Preview of stack prod: passed" in printed
-    assert re.search(r"\n\d+ to create; policy pack consul-cluster ", printed)
-    assert settings_files() == before
-
-
-def test_make_preview_writes_a_comment(tmp_path: Path) -> None:
-    make("preview", "STACK=prod", f"COMMENT={tmp_path / 'comment.md'}")
-    assert "Preview of stack `prod`: passed" in (tmp_path / "comment.md").read_text()

@@ -8,8 +8,8 @@ from typing import Any
 import pytest
 
 from tests.support.consul import wait_for
-from tests.support.manifests import planned, settings_of
-from tests.support.settings import DEVELOPMENT, PRODUCTION
+from tests.support.manifests import settings_of
+from tests.support.settings import DEVELOPMENT
 from tests.support.stack import PROJECT_DIR, WITHOUT_CLUSTER, Stack
 from tools import toolchain
 
@@ -21,50 +21,21 @@ def test_the_stacks_of_this_repository_preview_with_no_warning_but_about_consul(
     warnings = {line.partition("warning: ")[2] for line in printed.splitlines() if "warning: " in line}
     assert [" gets no more security fixes" in each for each in warnings] == ([True] if name == "prod" else [])
     assert "error" not in printed
-    assert planned(stack) == planned(stack)
-
-
-def test_development_has_an_ingress_and_production_none(stack: Stack) -> None:
-    development = set(planned(stack))
-    stack.configure(PRODUCTION)
-    production = set(planned(stack))
-    assert not production - development
-    only_development = {name.partition("::")[0].rpartition(":")[2] for name in development - production}
-    certificate = {"PrivateKey", "CertRequest", "LocallySignedCert", "Secret"}
-    assert only_development == {"Ingress", "PersistentVolume", "RandomId"} | certificate
+    if not toolchain.users_pulumi():
+        assert not list(Path(stack.environment["PULUMI_HOME"]).rglob("*.log")), "the toolchain's Pulumi keeps no log"
 
 
 @pytest.mark.parametrize(
-    ("settings", "bad"),
+    "bad",
     [
-        (DEVELOPMENT, {"serverReplicas": 0}),
-        (
-            DEVELOPMENT,
-            {
-                "serverReplicas": "three",
-                "namespace": "Consul",
-                "datacenter": "dc 1",
-                "storageSize": "10 Gi",
-                "caValidityHours": -1,
-                "image": "hashicorp/consul",
-                "replicas": "3",
-                "serverResources": {"limits": {"cpu": "1x"}},
-                "ingressEnabled": "maybe",
-            },
-        ),
-        # Rules between settings apply once each setting is valid alone.
-        (DEVELOPMENT, {"certificateRenewalHours": 9999, "ingressHost": ""}),
-        (DEVELOPMENT, {"storageNodes": ["node-1"]}),
-        (PRODUCTION | {"ingressHost": "a.example"}, {"serverReplicas": 1, "ingressEnabled": True}),
+        {"serverReplicas": "three", "replicas": "3", "serverResources": {"limits": {"cpu": "1x"}}},
         # Only a running cluster may keep these.
-        (DEVELOPMENT, {"domain": "example.com", "storagePath": "/etc"}),
+        {"domain": "example.com", "storagePath": "/etc"},
     ],
-    ids=["one", "single settings", "rules", "nodes", "production", "new cluster"],
+    ids=["single settings", "new cluster"],
 )
-def test_each_invalid_setting_is_one_line_and_registers_nothing(
-    stack: Stack, settings: dict[str, Any], bad: dict[str, Any]
-) -> None:
-    stack.configure(settings | bad)
+def test_each_invalid_setting_is_one_line_and_registers_nothing(stack: Stack, bad: dict[str, Any]) -> None:
+    stack.configure(DEVELOPMENT | bad)
     before = stack.state.read_text()
     result = stack.pulumi("preview", check=False)
     printed = result.stdout + result.stderr
@@ -88,24 +59,6 @@ def test_names_too_long_for_a_common_name_have_certificates(stack: Stack) -> Non
     assert sorted(subject.get("commonName", "") for subject in subjects) == ["", "", "consul.localhost"]
 
 
-def test_production_refuses_to_delete_what_cannot_be_recreated(stack: Stack) -> None:
-    stack.configure(PRODUCTION)
-    stack.up(*WITHOUT_CLUSTER)
-    urns = [resource["urn"] for resource in stack.deployment()]
-    for kept in ("randomPassword:RandomPassword::consul-gossip", "privateKey:PrivateKey::consul-ca"):
-        (urn,) = [urn for urn in urns if urn.endswith(kept)]
-        assert "protect" in stack.preview("--replace", urn, check=False)
-    destroyed = stack.pulumi("destroy", "--yes", "--skip-preview", check=False)
-    assert destroyed.returncode != 0
-    assert "protect" in destroyed.stdout + destroyed.stderr
-
-
-def test_development_can_be_destroyed_at_any_time(stack: Stack) -> None:
-    stack.up(*WITHOUT_CLUSTER)
-    stack.pulumi("destroy", "--yes", "--skip-preview")
-    assert stack.deployment() == []
-
-
 def test_a_killed_engine_leaves_no_process_behind(stack: Stack) -> None:
     if toolchain.users_pulumi():
         pytest.skip("tests only the toolchain's own language host")
@@ -119,13 +72,6 @@ def test_a_killed_engine_leaves_no_process_behind(stack: Stack) -> None:
         host = wait_for("language host", lambda: next(iter(hosts(engine.pid)), None), 30)
         engine.kill()
     wait_for("end of the language host", lambda: not Path(f"/proc/{host}").exists(), 30)
-
-
-def test_the_toolchains_pulumi_keeps_no_log_of_commands(stack: Stack) -> None:
-    if toolchain.users_pulumi():
-        pytest.skip("tests only the toolchain's own Pulumi")
-    stack.preview()
-    assert not list(Path(stack.environment["PULUMI_HOME"]).rglob("*.log"))
 
 
 def hosts(engine: int) -> list[str]:

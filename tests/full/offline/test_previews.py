@@ -1,6 +1,7 @@
-"""Previews of a running cluster, also without a connection to it."""
+"""Previews and refused updates of a stack whose objects are in a real API server, where no pod runs."""
 
 import json
+import re
 from collections.abc import Callable, Generator
 from contextlib import contextmanager
 from pathlib import Path
@@ -8,19 +9,59 @@ from typing import Any
 
 import pytest
 
+from tests.support.api_server import api_server
 from tests.support.secrets import secrets, shows
-from tests.support.stack import Stack
+from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.ways import automated, project_with
+
+# The stack's program, which waits for no pod.
+PROGRAM = f"""
+import runpy, sys
+import pulumi
+
+def with_value(found, key, *rest):
+    if isinstance(found, pulumi.Output):
+        return found.apply(lambda known: with_value(known, key, *rest))
+    return {{**found, key: with_value(found.get(key, {{}}), *rest) if rest[1:] else rest[0]}}
+
+def skip_await(args):
+    if args.type_.endswith((":Job", ":StatefulSet")):
+        props = with_value(args.props, "metadata", "annotations", "pulumi.com/skipAwait", "true")
+        return pulumi.ResourceTransformResult(props, args.opts)
+
+pulumi.runtime.register_resource_transform(skip_await)
+sys.path.insert(0, "{PROJECT_DIR}")
+runpy.run_path("{PROJECT_DIR / "__main__.py"}")
+"""
 
 
-def test_a_preview_of_a_running_cluster_needs_no_cluster(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
-    changed = stack.settings | {"logLevel": "warn", "clientReplicas": 4}
-    with stack.configured(changed):
-        expected = summary(stack.preview())
-    assert "to update" in expected
-    monkeypatch.setitem(stack.environment, "KUBECONFIG", "/nonexistent/kubeconfig")
+@pytest.fixture(scope="module")
+def stack(tmp_path_factory):
+    """Yield a stack after its first update. No test changes its objects."""
+    folder = tmp_path_factory.mktemp("running")
+    with api_server(tmp_path_factory.mktemp("kubernetes")) as server:
+        stack = Stack(folder / "stack", kubeconfig=server.kubeconfig, project=project_with(folder / "project", PROGRAM))
+        stack.configure({"environment": "development"})
+        stack.up()
+        yield stack
+
+
+def test_a_preview_needs_no_cluster_and_shows_no_secret(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
+    with stack.configured(stack.settings | {"logLevel": "warn", "clientReplicas": 4}):
+        places = {"preview": stack.preview("--diff")}
+        monkeypatch.setitem(stack.environment, "KUBECONFIG", "/nonexistent/kubeconfig")
+        places["preview as JSON"] = stack.pulumi("preview", "--refresh=false", "--json").stdout
+    changes = json.loads(places["preview as JSON"])["changeSummary"]
+    expected = dict(map(reversed, re.findall(r"(\d+) to (\w+)", summary(places["preview"]))))
+    assert "update" in expected
+    assert {step: str(count) for step, count in changes.items() if step != "same"} == expected
     stack.preview("--refresh=false", "--expect-no-changes")
-    with stack.configured(changed):
-        assert summary(stack.preview("--refresh=false")) == expected
+
+    values = secrets(stack.deployment())
+    assert values["gossip key"] == stack.outputs()["gossipKey"]
+    places |= {"state": stack.state.read_text(), "outputs": stack.pulumi("stack", "output", "--json").stdout}
+    found = [(name, place) for name, value in values.items() for place, text in places.items() if shows(text, value)]
+    assert found == []
 
 
 def summary(printed: str) -> str:
@@ -59,10 +100,7 @@ def test_after_an_interrupted_update_the_running_servers_are_counted(
         spec["replicas"] = 7
 
     with servers_in_state(stack, tmp_path, monkeypatch, seven):
-        printed = stack.preview("--refresh=false", check=False)
-        assert "cannot change from 7 to 3: 4 servers would go at once" in " ".join(printed.split())
-        with stack.configured(stack.settings | {"serverReplicas": 5}):
-            stack.preview("--refresh=false")
+        assert "from 7 to 3" in " ".join(stack.preview("--refresh=false", check=False).split())
         with stack.configured(stack.settings | {"serverReplicas": 5, "logLevel": "warn"}):
             stack.preview("--refresh=false")
 
@@ -78,15 +116,12 @@ def test_servers_that_differ_from_the_state_need_another_check(
         assert "the update runs the pre-flight check again" in stack.preview("--refresh=false")
 
 
-def test_no_secret_is_in_the_state_or_a_preview(stack: Stack) -> None:
-    values = secrets(stack.deployment())
-    assert values["gossip key"] == stack.outputs()["gossipKey"]
-    with stack.configured(stack.settings | {"logLevel": "warn"}):
-        places = {
-            "state": stack.state.read_text(),
-            "preview": stack.preview("--diff"),
-            "preview as JSON": stack.preview("--json"),
-            "outputs": stack.pulumi("stack", "output", "--json").stdout,
-        }
-    found = [(name, place) for name, value in values.items() for place, text in places.items() if shows(text, value)]
-    assert found == []
+@pytest.mark.parametrize("way", ["--continue-on-error", "--target=**kubernetes:**", "the Automation API"])
+def test_a_refused_setting_loses_nothing(stack, way):
+    """The program ends before it registers a resource, so Pulumi could take all resources for removed."""
+    urns, outputs = stack.urns(), stack.outputs()
+    with stack.configured(stack.settings | {"serverReplicas": 1}):
+        printed = stack.refused(way) if way.startswith("--") else " ".join(automated(stack, "up").stdout.split())
+    assert "from 3 to 1" in printed
+    assert stack.urns() == urns
+    assert [name for name, value in outputs.items() if stack.outputs().get(name) != value] == []

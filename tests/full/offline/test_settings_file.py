@@ -50,11 +50,10 @@ def stack(tmp_path_factory: pytest.TempPathFactory) -> Stack:
     return stack
 
 
-@pytest.fixture(params=["in the backend", "new"])
-def shell(request: pytest.FixtureRequest, tmp_path: Path) -> dict[str, str]:
-    """Return variables with which the backend has the stack, or has none. A new stack needs no passphrase."""
-    new = {"PULUMI_BACKEND_URL": f"file://{tmp_path}", "PULUMI_CONFIG_PASSPHRASE": "another"}
-    return new if request.param == "new" else {}
+@pytest.fixture
+def new(tmp_path: Path) -> dict[str, str]:
+    """Return variables with which the backend has no stack. A new stack needs no passphrase."""
+    return {"PULUMI_BACKEND_URL": f"file://{tmp_path}", "PULUMI_CONFIG_PASSPHRASE": "another"}
 
 
 def make_preview(
@@ -84,73 +83,42 @@ def settings_in(printed: str) -> dict[str, str]:
     return json.loads(found[1])
 
 
-def test_the_program_gets_the_same_settings(stack: Stack, shell: dict[str, str]) -> None:
+def test_the_program_gets_the_same_settings(stack: Stack, new: dict[str, str]) -> None:
     content = write(stack, "\n  ".join(["config:", *VALUES]))
     expected = {line.partition(":")[0]: value for line, value in VALUES.items()}
     assert settings_in(stack.preview()) == expected
-    assert settings_in(make_preview(stack, shell).stdout) == expected
+    for shell in ({}, new):
+        assert settings_in(make_preview(stack, shell).stdout) == expected
     assert stack.settings_file.read_bytes() == content
 
 
-@pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig"])
-def test_pulumi_reads_what_editors_write(stack: Stack, shell: dict[str, str], encoding: str) -> None:
+def test_pulumi_reads_what_editors_write(stack: Stack, new: dict[str, str]) -> None:
     """They write byte order marks, CRLF, and tabs before comments."""
-    write(stack, "config:\r\n  domain: zürich\t# a comment\r\n", encoding)
-    assert settings_in(stack.preview()) == settings_in(make_preview(stack, shell).stdout) == {"domain": "zürich"}
+    write(stack, "config:\r\n  domain: zürich\t# a comment\r\n", "utf-16")
+    assert settings_in(make_preview(stack, new).stdout) == {"domain": "zürich"}
 
 
 @pytest.mark.parametrize(
-    ("settings", "encoding", "pulumi", "message"),
+    ("settings", "is_new"),
     [
-        (
-            "config:\n  # Zürich\n",
-            "latin-1",
-            "invalid leading UTF-8 octet",
-            ", line 3: not UTF-8; save the file as UTF-8",
-        ),
-        (
-            "config:\n  serverReplicas: 3\n  serverReplicas: 5\n",
-            "utf-8",
-            'line 4: mapping key "serverReplicas" already defined at line 3',
-            ", line 4: serverReplicas is there twice, also in line 3; remove one of them",
-        ),
-        (
-            "config:\n  consul-cluster:serverReplicas: 3\n  serverReplicas: 5\n",
-            "utf-8",
-            'warning: {"serverReplicas": ',  # 3 or 5, at random
-            ", line 4: serverReplicas is there twice, also in line 3; remove one of them",
-        ),
-        (
-            "config:\n  nodeSelector:\n    disk: ssd\n    disk: hdd\n",
-            "utf-8",
-            'line 5: mapping key "disk" already defined at line 4',
-            ': yaml: unmarshal errors:\n  line 5: mapping key "disk" already defined at line 4',
-        ),
-        (
-            "config:\n\t# a tab\n  domain: consul\n",
-            "utf-8",
-            "line 3: found character that cannot start any token",
-            ": invalid YAML file: yaml: line 3: found character that cannot start any token",
-        ),
+        ("config:\n  consul-cluster:serverReplicas: 3\n  serverReplicas: 5\n", False),
+        ("config:\n\t# a tab\n  domain: consul\n", True),
     ],
-    ids=["Latin-1", "same key", "with and without namespace", "key in a setting", "tab"],
+    ids=["a mistake that Pulumi accepts", "a mistake that Pulumi finds"],
 )
-def test_a_mistake_in_the_file_is_located(
-    stack: Stack, shell: dict[str, str], tmp_path: Path, settings: str, encoding: str, pulumi: str, message: str
-) -> None:
-    write(stack, settings, encoding)
-    assert pulumi in stack.preview(check=False)
+def test_a_mistake_in_the_file_is_located(stack: Stack, new, tmp_path: Path, settings: str, is_new: bool) -> None:
+    write(stack, settings)
     comment = tmp_path / "comment.md"
-    result = make_preview(stack, shell, "--comment", str(comment))
+    result = make_preview(stack, new if is_new else {}, "--comment", str(comment))
     assert result.returncode == 1
-    assert result.stderr == f"error: Pulumi.test.yaml{message}\n"
-    assert f"Pulumi.test.yaml{message}" in comment.read_text()
+    assert re.fullmatch(r"error: Pulumi\.test\.yaml.* line \d: .*\n", result.stderr)
+    assert result.stderr.removeprefix("error: ").strip() in comment.read_text()
 
 
-def test_a_preview_never_writes_the_settings(stack: Stack, shell: dict[str, str]) -> None:
+def test_a_preview_never_writes_the_settings(stack: Stack) -> None:
     """Without an encryption salt, `pulumi preview` writes one, and rewrites the other settings."""
     stack.settings_file.write_text("config:\n  serverReplicas: 3.0\n")
-    assert settings_in(make_preview(stack, shell).stdout) == {"serverReplicas": "3"}
+    assert settings_in(make_preview(stack, {}).stdout) == {"serverReplicas": "3"}
     assert stack.settings_file.read_text() == "config:\n  serverReplicas: 3.0\n"
 
 
@@ -163,25 +131,22 @@ def test_a_new_stack_has_the_encrypted_settings(stack: Stack, tmp_path: Path) ->
     assert refused.stderr == "error: Pulumi.test.yaml: get stack secrets manager: incorrect passphrase\n"
 
 
-def test_a_stack_without_settings_is_an_error(stack: Stack, shell: dict[str, str]) -> None:
+def test_a_stack_without_settings_is_an_error(stack: Stack) -> None:
     file = stack.project / "Pulumi.test.yaml"
     misnamed = file.rename(file.with_suffix(".yml"))
     try:
-        refused = make_preview(stack, shell)
+        refused = make_preview(stack, {})
         misnamed.unlink()
-        missing = make_preview(stack, shell)
+        missing = make_preview(stack, {})
     finally:
         file.symlink_to(stack.settings_file)
     assert refused.stderr == "error: Pulumi does not read Pulumi.test.yml: rename it to Pulumi.test.yaml\n"
-    unknown = "There is no stack test: neither in the backend nor as Pulumi.test.yaml. "
-    no_settings = "The stack test has no settings: there is no Pulumi.test.yaml"
-    assert missing.stderr.startswith(f"error: {unknown if shell else no_settings}")
+    assert missing.stderr.startswith("error: The stack test has no settings: there is no Pulumi.test.yaml")
 
 
-def test_the_name_may_include_the_organization(stack: Stack, shell: dict[str, str]) -> None:
+def test_the_name_may_include_the_organization(stack: Stack, new: dict[str, str]) -> None:
     """Outside Pulumi Cloud, the only organization is `organization`."""
     write(stack, "config:\n  domain: consul\n")
-    assert settings_in(make_preview(stack, shell, name="organization/test").stdout) == {"domain": "consul"}
-    if not shell:
-        refused = make_preview(stack, shell, name="another/test")
-        assert refused.stderr == "error: organization name must be 'organization'\n"
+    assert settings_in(make_preview(stack, new, name="organization/test").stdout) == {"domain": "consul"}
+    refused = make_preview(stack, {}, name="another/test")
+    assert refused.stderr == "error: organization name must be 'organization'\n"

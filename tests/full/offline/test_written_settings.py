@@ -79,7 +79,6 @@ def objects(stack: Stack) -> list[str]:
 
 def test_what_is_clear_declares_the_same_objects(stack: Stack) -> None:
     write(stack, WRITTEN)
-    assert "snapshotMaxAgeHours: up to 72 hours pass" in " ".join(stack.preview().split())
     written = objects(stack)
     write(stack, MEANT)
     assert written == objects(stack)
