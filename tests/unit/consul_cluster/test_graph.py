@@ -13,6 +13,17 @@ from consul_cluster.trust.keys import gossip_key
 from tests.support.add_ons import tokens_of
 from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, production, stash
 
+# Tests that read different fields share this declaration.
+PLATFORM = production(
+    priority_class="high",
+    node_selector={"pool": "consul"},
+    tolerations=({"key": "dedicated", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 5},),
+    zone_spread="required",
+    openshift=True,
+    create_namespace=False,
+    service_tokens=("web/2", "web", "api"),
+)
+
 
 def pod(recorder: Recorder, stateful_set: str) -> Inputs:
     return recorder.of_kind("StatefulSet")[stateful_set]["spec"]["template"]["spec"]
@@ -173,9 +184,8 @@ def test_keys_are_protected_while_they_are_in_use_before_and_after_an_update() -
 
 
 def test_the_first_of_several_tokens_of_a_service_is_the_output() -> None:
-    settings = production(service_tokens=("web/2", "web", "api"))
-    tokens = tokens_of(settings)
-    outputs = declare(settings).outputs["serviceTokens"]
+    tokens = tokens_of(PLATFORM)
+    outputs = declare(PLATFORM).outputs["serviceTokens"]
     assert outputs == {
         "web": tokens["service-web/2"].secret_id(PASSWORD),
         "api": tokens["service-api"].secret_id(PASSWORD),
@@ -269,13 +279,8 @@ def test_without_acls_there_is_no_token() -> None:
 
 
 def test_pods_are_scheduled_as_the_settings_say() -> None:
-    settings = production(
-        priority_class="high",
-        node_selector={"pool": "consul"},
-        tolerations=({"key": "dedicated", "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": 5},),
-    )
     for stateful_set in ("consul", "consul-client"):
-        spec = pod(declare(settings), stateful_set)
+        spec = pod(declare(PLATFORM), stateful_set)
         assert spec["priorityClassName"] == "high"
         assert spec["nodeSelector"] == {"pool": "consul"}
         (toleration,) = spec["tolerations"]
@@ -289,7 +294,7 @@ def test_pods_are_scheduled_as_the_settings_say() -> None:
 
 @pytest.mark.parametrize("required", [False, True])
 def test_agents_are_spread_over_zones(required: bool) -> None:
-    spec = pod(declare(production(zone_spread="required" if required else "preferred")), "consul")
+    spec = pod(declare(PLATFORM if required else production()), "consul")
     by_key = {constraint["topologyKey"]: constraint for constraint in spec["topologySpreadConstraints"]}
     assert by_key["kubernetes.io/hostname"]["minDomains"] == 3
     assert ("topology.kubernetes.io/zone" in by_key) is required
@@ -306,14 +311,14 @@ def test_no_spread_over_zones_keeps_a_server_from_its_storage_node() -> None:
 
 def test_openshift_chooses_the_user_of_the_pods() -> None:
     for openshift in (False, True):
-        security = pod(declare(production(openshift=openshift)), "consul")["securityContext"]
+        security = pod(declare(PLATFORM if openshift else production()), "consul")["securityContext"]
         assert security["runAsNonRoot"] is True
         assert ({"runAsUser", "runAsGroup", "fsGroup"} <= security.keys()) is not openshift
 
 
 def test_in_an_existing_namespace_other_pods_keep_their_connections() -> None:
     for created in (True, False):
-        recorder = declare(production(create_namespace=created))
+        recorder = declare(production() if created else PLATFORM)
         assert bool(recorder.of_kind("Namespace")) is created
         everything = [
             name for name, item in recorder.of_kind("NetworkPolicy").items() if not item["spec"]["podSelector"]

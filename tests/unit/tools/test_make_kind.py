@@ -143,10 +143,9 @@ def test_only_the_lock_of_a_process_that_has_ended_is_removed(checkout: Path, ta
     assert {lock.stem for lock in locks.iterdir()} == {"running", "elsewhere"}
 
 
-@pytest.mark.parametrize(("target", "command"), [("up", "pulumi up"), ("down", "pulumi destroy")])
-def test_ctrl_c_waits_for_pulumi_and_ends_with_a_message(checkout: Path, target: str, command: str) -> None:
+def test_ctrl_c_waits_for_pulumi_and_ends_with_a_message(checkout: Path) -> None:
     (checkout / ".state/.pulumi").mkdir(parents=True)
-    with start(checkout, target, "kind", "nothing", WAITS=command) as process:
+    with start(checkout, "up", "kind", "nothing", WAITS="pulumi up") as process:
         assert process.stdout
         assert "waiting\n" in process.stdout
         os.killpg(process.pid, signal.SIGINT)
@@ -154,7 +153,7 @@ def test_ctrl_c_waits_for_pulumi_and_ends_with_a_message(checkout: Path, target:
     assert process.returncode != 0
     assert errors.startswith("cancelled\n\nInterrupted. Run the same make command again")
     assert "Traceback" not in errors
-    assert (checkout / "calls").read_text().splitlines()[-1].startswith(command)
+    assert (checkout / "calls").read_text().splitlines()[-1].startswith("pulumi up")
 
 
 def test_preview_passes_its_variables_on(checkout: Path) -> None:

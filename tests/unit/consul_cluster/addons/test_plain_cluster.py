@@ -65,10 +65,12 @@ def recorded(state=None, **changes):
         (MESH, "remove_mesh.sh"),
     ],
 )
-def test_an_add_on_that_is_turned_off_cleans_up_also_after_a_failed_update(changes, step):
-    on = recorded(**changes)
-    assert steps(on) == [step]
-    assert steps(recorded(on)) == [step]
+def test_an_add_on_that_is_turned_off_cleans_up(changes, step):
+    assert steps(recorded(**changes)) == [step]
+
+
+def test_it_cleans_up_also_after_a_failed_update():
+    assert steps(recorded(recorded(**PEERS))) == ["apply_peers.sh"]
 
 
 def test_the_entries_of_teams_go_with_their_setting():

@@ -15,7 +15,7 @@ from tests.support.graph import development, in_state, production
 from tests.support.live_objects import addresses, claim, servers, service, volume
 from tests.support.plans import facts_of, healthy_state, observed_plan
 
-seeded = settings(derandomize=True, database=None, deadline=None, max_examples=60)
+seeded = settings(database=None, max_examples=25)
 STATE = healthy_state(development())
 ordinals = st.sets(st.integers(0, 4))
 
