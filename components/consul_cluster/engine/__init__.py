@@ -1,1 +1,1 @@
-"""All that relies on the internals of Pulumi, or on its order of steps. Its tests: tests/gate/contracts/test_engine.py."""
+"""All that relies on the internals of Pulumi, or on its order of steps. The scenario `contracts` tests it."""
