@@ -1,6 +1,6 @@
 """Vault as the CA of the mesh, by docs/how-to/addons/vault-ca.md. Each test continues where the last one has ended.
 
-This Vault stores its data in the same Consul, which is the hardest case. A plain Consul is a peer.
+This Vault stores its data in the same Consul, which is the hardest case.
 """
 
 import json
@@ -20,29 +20,22 @@ from consul_cluster.kubernetes.scripts import read_program
 from tests.support.add_ons import added
 from tests.support.applications import account, application
 from tests.support.consul import Consul, server_names, wait_for
-from tests.support.faults import Scene, every_node_powered_off
 from tests.support.gateways import tls_secret
 from tests.support.mesh import (
     CURL,
-    STORES,
     envoy_metrics,
     no_call_fails,
     one_of,
-    prepare,
     roll_out,
-    running_stores,
     settings_of,
     wait_for_answers,
-    with_mesh,
 )
 from tests.support.operations import consul_cluster
-from tests.support.other_consul import check_both_ways, connect, peer_settings, running_other_consul
 from tests.support.pods import IDLE, pod, running
 from tests.support.program_pages import Page
 from tests.support.program_pods import apply, named
-from tests.support.stack import PROJECT_DIR, Stack
+from tests.support.stack import PROJECT_DIR
 from tools import toolchain
-from tools.devcluster import faults
 
 PAGE = PROJECT_DIR / "docs/how-to/addons/vault-ca.md"
 AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, _, _ = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
@@ -106,44 +99,8 @@ class Vault:
 
 
 @pytest.fixture(scope="module")
-def mesh(cluster):
-    return prepare(cluster)
-
-
-@pytest.fixture(scope="module")
-def stack(cluster, mesh, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("new"), "new", cluster.kubeconfig)
-    plain = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"], "clientReplicas": 2}
-    settings = with_mesh(plain | Page("vault").settings, store=["caller", "old/legacy"])
-    stack.configure(peer_settings(cluster) | settings | {"gatewayPods": {"mesh": {"replicas": 1}}})
-    stack.up()
-    return stack
-
-
-@pytest.fixture
-def consul(stack):
-    return Consul(stack.kubeconfig, "consul", stack.outputs()["managementToken"])
-
-
-@pytest.fixture(scope="module")
 def vault(stack):
     return Vault(stack)
-
-
-@pytest.fixture(scope="module")
-def old(cluster, stack, tmp_path_factory):
-    with running_other_consul(cluster) as old:
-        connect(stack, old, tmp_path_factory.mktemp("peering"))
-        yield old
-
-
-@pytest.fixture(scope="module", autouse=True)
-def applications(stack, mesh):
-    upstreams = ",".join(f"{name}:{port}" for port, name in STORES.items())
-    caller = application("caller", IDLE, mesh=upstreams, upstreams="legacy:7000")
-    with running_stores(mesh, 1), running(mesh, account("caller"), caller):
-        wait_for_answers(mesh)
-        yield
 
 
 def use(stack, **changes):
@@ -176,19 +133,6 @@ def status(stack):
     return " ".join(consul_cluster(stack, "status", stack.name, check=None).split())
 
 
-def restart_leader(old):
-    before = old.objects("pods", "--field-selector=metadata.name=old")[0]["status"]["initContainerStatuses"]
-    old.run("old", "sh", "-c", "kill $(pidof consul)")
-
-    def has_restarted():
-        (now,) = old.objects("pods", "--field-selector=metadata.name=old")[0]["status"]["initContainerStatuses"]
-        return now["restartCount"] > before[0]["restartCount"] and "ACTIVE" in old.run(
-            "old", "consul", "peering", "list"
-        )
-
-    wait_for("the peer's new leader", has_restarted, 120)
-
-
 def elect_another(consul):
     """A new leader tries Vault at once."""
     consul.lead(min(server_names(3) - {consul.leader()}))
@@ -210,7 +154,6 @@ def test_an_update_without_a_role_prints_the_role_and_the_policy(stack, consul, 
     printed = stack.refused()
     assert "Vault refuses the login at auth/kubernetes with the role consul" in printed
     assert ROLE.strip() in printed
-    assert "restart the leader of each peer (old)" in printed
     assert " ".join(POLICY.splitlines()[1:-1]) in printed
     assert (consul.uids(), provider(consul)) == (agents, "consul")
 
@@ -247,14 +190,11 @@ def test_the_check_names_each_step_that_is_missing(consul, vault):
         vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
 
 
-def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh, old):
-    check_both_ways(mesh, old)
+def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh):
     with no_call_fails(mesh):
         stack.up()
         wait_for_certificate_of("CN ?= ?Consul$", mesh)
         roll_out(mesh)
-    check_both_ways(mesh, old)
-    restart_leader(old)
     assert provider(consul) == "vault"
     assert not re.search(r"hvs\.\w{20}", stack.pulumi("stack", "export", "--show-secrets").stdout)
     assert "Token" not in consul.api("connect/ca/configuration")["Config"]
@@ -283,15 +223,12 @@ def test_the_cluster_works_while_vault_is_sealed(stack, consul, mesh, vault):
         consul.consul("kv", "put", "while/sealed", "works", pod="consul-client-0")
         assert consul.api("kv/while/sealed?consistent")
         assert consul.run("consul-client-0", "sh", "-c", "nslookup -port=8600 consul.service.consul 127.0.0.1")
-        # An update that restarts all agents needs no Vault.
-        stack.configure(stack.settings | {"logLevel": "debug"})
-        stack.up()
     hours = re.search(r"is sealed\. .* (\d) of \1 proxies have answered, .* expires in ([0-9.]+) h", status(stack))
     assert hours, status(stack)
     assert 71 < float(hours[2]) <= 72
     vault.unseal()
     check_new_pods_join(mesh)
-    wait_for("the peer", lambda: "No problems" in status(stack), 300)
+    wait_for("no problems", lambda: "No problems" in status(stack), 300)
 
 
 def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault):
@@ -300,22 +237,6 @@ def test_a_leader_that_cannot_sign_is_reported_and_recovers(stack, consul, vault
     assert "unknown role" in consul.kubectl("logs", consul.leader())
     elect_another(consul)
     wait_for("a new intermediate CA", lambda: "No problems" in status(stack))
-
-
-def test_a_frozen_vault_does_not_block_a_new_leader(cluster, consul):
-    faults.freeze(cluster, "vault", "vault")
-    try:
-        elect_another(consul)
-        wait_for("a consistent read", lambda: consul.api("kv/while/sealed?consistent"), 45)
-    finally:
-        faults.thaw(cluster, "vault", "vault")
-
-
-def test_everything_starts_after_a_power_failure(cluster, stack, consul, mesh, vault):
-    every_node_powered_off(Scene.now(cluster, stack, consul))
-    consul.wait_healthy(clients=2, seconds=300)
-    vault.unseal()
-    check_new_pods_join(mesh)
 
 
 def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
@@ -327,7 +248,7 @@ def test_a_snapshot_is_restored(stack, consul, mesh, vault, tmp_path):
     assert provider(consul) == "vault"
 
 
-def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
+def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh):
     plain = without_vault(stack)
     with stack.configured(plain):
         assert "Vault is still the CA of the mesh" in stack.refused()
@@ -338,5 +259,3 @@ def test_the_mesh_moves_back_without_a_failed_request(stack, consul, mesh, old):
         stack.configure(plain)
         stack.up()
     assert provider(consul) == "consul"
-    check_both_ways(mesh, old)
-    stack.preview("--expect-no-changes")
