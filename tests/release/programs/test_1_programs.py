@@ -1,19 +1,16 @@
-"""The programs of docs/how-to/programs work as their pages say, also while Consul restarts.
-
-One stack serves them all.
-"""
+"""The programs of docs/how-to/programs work as their pages say, also while Consul restarts."""
 
 import json
 import shlex
 import subprocess
-from collections.abc import Callable, Iterator
+from collections.abc import Callable
 from dataclasses import dataclass
 
 import pytest
 
 from tests.support.applications import instances
 from tests.support.consul import Consul, client_names, wait_for
-from tests.support.program_pages import Page, all_settings
+from tests.support.program_pages import Page
 from tests.support.program_pods import Program
 from tests.support.program_watch import (
     INSTANCES,
@@ -25,10 +22,9 @@ from tests.support.program_watch import (
     outlasting_sessions,
     watched,
 )
-from tests.support.programs import GREETING, WEB_NAMESPACE, programs, replace_web, start_all
+from tests.support.programs import GREETING, programs, replace_web, start_all
 from tests.support.stack import Stack
 from tools import toolchain
-from tools.devcluster.local_kubernetes import LocalKubernetes
 
 # What the programs that end by themselves print if the lock is taken, and if they succeed.
 UPDATES = {
@@ -93,27 +89,9 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def programs_stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Stack]:
-    """Yield a stack with the settings of all pages, in the namespace that the pages name."""
-    stack = Stack(tmp_path_factory.mktemp("programs"), kubeconfig=cluster.kubeconfig)
-    settings = all_settings() | {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"]}
-    settings["clientNamespaces"].append(WEB_NAMESPACE)
-    stack.configure(settings)
-    try:
-        stack.up()
-        yield stack
-    finally:
-        namespaces = settings["clientNamespaces"]
-        Consul(stack.kubeconfig, "default").kubectl(
-            "delete", "namespace", *namespaces, "--ignore-not-found", timeout=300
-        )
-        stack.pulumi("destroy", "--yes", "--skip-preview")
-
-
-@pytest.fixture(scope="module")
-def world(programs_stack: Stack) -> World:
-    outputs = programs_stack.outputs()
-    made = World(Consul(programs_stack.kubeconfig, outputs["namespace"], outputs["managementToken"]), programs())
+def world(stack: Stack) -> World:
+    outputs = stack.outputs()
+    made = World(Consul(stack.kubeconfig, outputs["namespace"], outputs["managementToken"]), programs())
     made.change("first")
     start_all(made.consul, outputs, made.programs)
     wait_for("instances of all programs", lambda: not incomplete(made.consul), 180)
