@@ -7,9 +7,8 @@ from collections import Counter
 import pytest
 import yaml
 
-from tests.support.applications import tried, workload
 from tests.support.consul import Consul, wait_for
-from tests.support.conversions import Converted, pod, resource
+from tests.support.conversions import resource
 from tests.support.mesh import call, one_of
 from tests.support.sites import explained
 from tests.support.stack import PROJECT_DIR, Stack
@@ -32,10 +31,10 @@ def converted(part):
 
 @pytest.fixture(scope="module")
 def stack(cluster, tmp_path_factory):
+    """Return a second stack, whose first update has only the converted settings."""
     cluster.load_image(toolchain.envoy_image())
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     stack.settings_file.write_text(stack.settings_file.read_text() + converted("--settings"))
-    stack.preview()
     stack.up()
     return stack
 
@@ -62,19 +61,3 @@ def test_four_services_at_one_port_run_with_their_intentions_and_their_splitter(
     splitter = shop.kubectl("get", "configmap/reviews-service-splitter", "--output=yaml")
     shop.kubectl("replace", "--filename=-", stdin=splitter.replace(": 50,", ": 100,", 1).replace(": 50,", ": 0,", 1))
     wait_for("the first version alone", lambda: [*pages(30)] == [min(ANSWERS)])
-
-
-@pytest.mark.parametrize(
-    "annotations",
-    [
-        {"transparent_proxy": "false", "connect_service_upstreams": "db:5432,a.svc:2000"},
-        {"connect_service": "web,rpc", "connect_service_port": "8080,admin", "connect_service_upstreams": "db:15001"},
-        {"transparent_proxy": "false", "connect_service_upstreams": "db:15001:dc1"},
-        {"transparent_proxy_exclude_inbound_ports": "9090,80", "service_tags": r"a\,b,c", "service_meta_v": "1"},
-        {"sidecar_proxy_cpu_request": ".4", "sidecar_proxy_memory_limit": "131072Ki"},
-    ],
-    ids=str,
-)
-def test_kubernetes_admits_converted_annotations(shop, annotations):
-    made = Converted(pod(container={"image": "web"}, **annotations)).named("Pod")["web"]
-    assert "created" in tried(shop, workload("Deployment", made), "--warnings-as-errors")

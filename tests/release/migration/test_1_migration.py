@@ -82,6 +82,3 @@ def test_the_data_of_the_chart_moves_without_its_own(stack: Stack, consul: Consu
     assert not [policy["Name"] for policy in policies if "agent-token" in policy["Name"] or "anon" in policy["Name"]]
     others = {token["Description"]: token["AccessorID"] for token in tokens if "consul-cluster" not in str(token)}
     assert others.keys() == {"Anonymous Token", "Initial Management Token", "shop"}
-
-    consul.consul("acl", "token", "delete", "-accessor-id", others["shop"])
-    change_catalog(consul, "consul-0", "deregister", {"Node": "mainframe"})
