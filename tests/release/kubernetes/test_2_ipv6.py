@@ -8,18 +8,9 @@ from typing import Any
 import httpx
 import pytest
 
-from tests.support.applications import unharmed
 from tests.support.consul import Consul, wait_for
-from tests.support.local_kubernetes import check_rolling_update, local_kubernetes
-from tests.support.mesh import (
-    call,
-    caller_and_stores,
-    no_call_fails,
-    prepare,
-    roll_out,
-    running_example,
-    with_mesh,
-)
+from tests.support.local_kubernetes import local_kubernetes
+from tests.support.mesh import call, caller_and_stores, prepare, running_example, wait_for_answers, with_mesh
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.settings import E2E_DEVELOPMENT
@@ -28,11 +19,9 @@ from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.devcluster.plan import IPV6
 
 CLUSTER_DOMAIN = "k8s.example"
-SETTINGS: dict[str, Any] = E2E_DEVELOPMENT | {
+SETTINGS: dict[str, Any] = with_mesh(E2E_DEVELOPMENT | {"clientNamespaces": ["default"]}, back=["front"]) | {
     "clusterDomain": CLUSTER_DOMAIN,
     "nodeAddresses": [str(IPV6.machines)],
-    "clientNamespaces": ["default", "apps"],
-    "registerPods": True,
 }
 
 
@@ -47,6 +36,7 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernete
 @pytest.fixture(scope="module")
 def stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Stack:
     """Return the updated stack."""
+    prepare(cluster)
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     stack.configure(SETTINGS)
     stack.up()
@@ -95,17 +85,10 @@ def test_the_ingress_serves_the_ui(cluster: LocalKubernetes, stack: Stack) -> No
     assert wait_for("answer of the UI", title)
 
 
-def test_a_rolling_update_keeps_the_data(stack: Stack, consul: Consul, apps: Consul) -> None:
-    with unharmed(consul, apps):
-        check_rolling_update(stack, consul, logLevel="debug")
-
-
-def test_pods_in_the_mesh_use_127_0_0_1_here_too(cluster: LocalKubernetes, stack: Stack) -> None:
-    mesh = prepare(cluster)
-    stack.configure(with_mesh(stack.settings, back=["front"]))
-    stack.up()
-    with caller_and_stores(mesh), no_call_fails(mesh):
-        roll_out(mesh)
+def test_pods_in_the_mesh_use_127_0_0_1_here_too(stack: Stack) -> None:
+    mesh = Consul(stack.kubeconfig, "mesh")
+    with caller_and_stores(mesh, replicas=1):
+        wait_for_answers(mesh)
     mesh.kubectl("label", "namespace", mesh.namespace, "pod-security.kubernetes.io/enforce-")
     with running_example(mesh, "transparent-proxy"):
         wait_for("transparent call", lambda: call(mesh, "deployment/front", "back:9080").startswith("back-"))

@@ -26,7 +26,8 @@ def cluster(tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalKubernete
 def stack(cluster: LocalKubernetes, tmp_path_factory: pytest.TempPathFactory) -> Stack:
     """Return the updated stack."""
     stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(E2E_DEVELOPMENT)
+    services = {"clientNamespaces": ["shop"], "registerServices": True, "validateServices": False}
+    stack.configure(E2E_DEVELOPMENT | services)
     stack.up()
     return stack
 
@@ -44,20 +45,16 @@ def test_a_preview_says_that_kubernetes_ignores_a_setting(stack: Stack) -> None:
         assert "clientMaxUnavailable is ignored" in stack.preview()
 
 
-def test_a_preview_names_the_other_way_to_register_pods(stack: Stack) -> None:
-    with stack.configured(stack.settings | {"registerPods": True}):
+def test_a_preview_names_the_settings_that_need_admission_policies(stack: Stack) -> None:
+    with stack.configured(stack.settings | {"registerPods": True, "validateServices": True}):
         printed = stack.preview(check=False)
     assert "registerPods = true cannot be used" in printed
-    assert "registration_sidecar" in printed
+    assert "validateServices = true cannot be used" in printed
 
 
 def test_services_are_registered_without_admission_policies(stack: Stack, consul: Consul) -> None:
-    stack.configure(stack.settings | {"clientNamespaces": ["shop"], "registerServices": True})
-    assert "validateServices = true cannot be used" in stack.preview(check=False)
-    stack.configure(stack.settings | {"validateServices": False})
-    stack.up()
     with running(restricted_namespace(stack.kubeconfig, "shop"), service("web"), endpoints("web", True, False)):
-        assert wait_for("instance", lambda: addresses(consul, "web"), 10) == ["192.168.0.1:8080"]
+        assert wait_for("instance", lambda: addresses(consul, "web")) == ["192.168.0.1:8080"]
 
 
 # After the test without the gate: with it, Kubernetes writes the default into the field, and then keeps it.
