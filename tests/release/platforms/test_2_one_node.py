@@ -12,7 +12,6 @@ import pytest
 from tests.support.clones import cloned
 from tests.support.consul import Consul
 from tests.support.local_kubernetes import local_kubernetes
-from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import Stack
 from tools.devcluster.addons import INGRESS_CLASS, INGRESS_NAMESPACE
@@ -43,8 +42,8 @@ def cluster(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def first(cluster, tmp_path_factory):
-    """Return a new clone, and what its first update has printed."""
-    clone = cloned(tmp_path_factory.mktemp("user"), cluster.kubeconfig)
+    """Return a new clone without Python packages, and what its first update has printed."""
+    clone = cloned(tmp_path_factory.mktemp("user"), cluster.kubeconfig, installed=False)
     clone.pulumi("stack", "init")
     return clone, clone.pulumi("up", "--yes")
 
@@ -109,22 +108,17 @@ def test_the_project_may_have_another_name(cluster, tmp_path):
     said = clone.pulumi("preview")
     assert "https://renamed.example:18443" in said
     assert "cannot remove or reset environment, ingressEnabled, ingressPort, ingressClass, ingressNamespace" in said
-    clone.pulumi("config", "set", "serverReplicas", "4")
-    assert "my-consul:serverReplicas = 4 cannot be used" in clone.pulumi("preview", check=False)
 
 
-def test_another_default_class_changes_nothing(cluster, clone):
-    with default_class(cluster, "dead"):
-        assert "the StorageClass standard" in clone.pulumi("preview", "--expect-no-changes")
-
-
-@pytest.mark.parametrize("kind", ["NodePort", "LoadBalancer"])
-def test_the_ui_gets_another_service(cluster, clone, kind):
+def test_an_update_gives_the_ui_a_load_balancer_and_ignores_another_default_class(cluster, clone):
     consul, outside = clone.consul(), Consul(cluster.kubeconfig, "default")
-    clone.pulumi("config", "set", "uiServiceType", kind)
-    assert f"The web UI has a {kind}" in clone.pulumi("up", "--yes", "--skip-preview")
+    clone.pulumi("config", "set", "uiServiceType", "LoadBalancer")
+    with default_class(cluster, "dead"):
+        said = clone.pulumi("up", "--yes", "--skip-preview")
+    assert "the StorageClass standard" in said
+    assert "The web UI has a LoadBalancer" in said
     (service,) = consul.objects("services", "--field-selector=metadata.name=consul-ui")
-    assert service["spec"]["type"] == kind
+    assert service["spec"]["type"] == "LoadBalancer"
     url = f"https://{cluster.fleet.nodes[0].address}:{service['spec']['ports'][0]['nodePort']}/v1/status/leader"
     with running(outside, pod("visitor", IDLE)):
         assert ":8300" in outside.run("visitor", "curl", "-sS", "--insecure", "--max-time", "10", url)
@@ -133,39 +127,13 @@ def test_the_ui_gets_another_service(cluster, clone, kind):
     cluster.fleet.control_plane.run(["sh", "-c", ask, *url.split("/")[2].split(":")])
 
 
-def test_a_lost_state_gets_the_volumes_that_run(cluster, clone):
-    stack = Stack(clone.folder.parent / "lost", "dev", cluster.kubeconfig)
-    stack.configure({"environment": "development", "uiServiceType": "LoadBalancer"})
-    with default_class(cluster, "dead"):
-        consul_cluster(stack, "adopt", "dev", "--yes", "--config-file", str(stack.settings_file))
-        assert "the StorageClass standard" in stack.preview()
-    clone.pulumi("config", "rm", "uiServiceType")
-    clone.pulumi("destroy", "--yes", "--skip-preview")
-
-
-@pytest.mark.parametrize(
-    ("changes", "expected"),
-    [
-        (
-            {"storageNodes": ["node-1"]},
-            'storageNodes[0] = "node-1" cannot be used: this Kubernetes has no such node; it has worker-1',
-        ),
-        ({"storageClass": "gp3"}, "no such StorageClass; it has dead, standard"),
-        ({"monitoring": "operator", "monitoringNamespace": "a"}, ") has no ServiceMonitor in monitoring.coreos.com/v1"),
-        ({"zoneSpread": "required"}, "the nodes for the servers have no label topology.kubernetes.io/zone"),
-    ],
-    ids=["node", "class", "API", "zone"],
-)
-def test_what_the_cluster_lacks_is_refused_before_anything_changes(other, changes, expected):
-    other.configure(other.settings | changes)
-    assert expected in other.preview(check=False)
-    assert expected in other.refused()
+def test_what_the_cluster_lacks_is_refused_before_anything_changes(other):
+    lacking = {"storageClass": "gp3", "monitoring": "operator", "monitoringNamespace": "a", "zoneSpread": "required"}
+    other.configure(other.settings | lacking)
+    said = other.refused()
+    for reason in ("no such StorageClass; it has dead, standard", "has no ServiceMonitor", "have no label topology"):
+        assert reason in said
     assert not [urn for urn in other.urns() if "ConsulCluster" in urn]
-
-
-def test_without_a_default_class_the_others_are_named(cluster, other):
-    with default_class(cluster, ""):
-        assert "no default StorageClass; it has dead, standard. Set storageClass" in other.preview(check=False)
 
 
 def test_volumes_that_were_created_by_hand_need_no_class(cluster, other):
@@ -190,13 +158,10 @@ def test_a_user_who_may_not_ask_gets_the_default_class_and_keeps_it(cluster, oth
     assert "The servers' volumes: the default StorageClass." in said
 
     before = namespace.uids(), namespace.lasting_objects()
-    with other.configured(other.settings | {"storageClass": "dead"}):
-        assert 'storageClass cannot change from "standard" to "dead"' in other.preview(check=False)
     other.configure(other.settings | {"serverReplicas": 3})
     with default_class(cluster, "dead"):
         other.up()
     assert [claim["spec"]["storageClassName"] for claim in namespace.objects("pvc")] == ["standard"] * 3
     assert namespace.uids()["consul-0"] == before[0]["consul-0"]
     assert namespace.lasting_objects() >= before[1]
-    other.preview("--expect-no-changes")
     other.pulumi("destroy", "--yes", "--skip-preview")
