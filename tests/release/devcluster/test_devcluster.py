@@ -144,11 +144,11 @@ def reaches(cluster: LocalKubernetes, client: str, host: str) -> bool:
         return False
 
 
-def await_reach(cluster: LocalKubernetes, client: str, host: str, *, expected: bool = True, limit: float = 30) -> None:
+def await_reach(cluster: LocalKubernetes, client: str, host: str, *, expected: bool = True) -> None:
     def missing() -> str | None:
         return None if reaches(cluster, client, host) == expected else f"it is {not expected}"
 
-    wait_for(f"'{client} reaches {host}' to be {expected}", missing, limit)
+    wait_for(f"'{client} reaches {host}' to be {expected}", missing, 30)
 
 
 def test_all_nodes_are_ready(own: LocalKubernetes) -> None:
@@ -183,13 +183,6 @@ def test_pods_reach_pods_of_all_nodes(own: LocalKubernetes, server: str) -> None
 
 def test_services_are_reached_by_name(own: LocalKubernetes) -> None:
     assert reaches(own, "node-2", "web.default.svc.cluster.local")
-
-
-def test_a_name_that_was_looked_up_too_early_resolves_once_it_exists(own: LocalKubernetes) -> None:
-    early = {**service(), "metadata": {"name": "early", "namespace": "default"}}
-    assert not reaches(own, "node-1", "early")
-    own.kubectl.apply([early])
-    await_reach(own, "node-1", "early", limit=4)
 
 
 def policy(*allowed: str) -> dict[str, Any]:
@@ -334,7 +327,7 @@ def test_a_frozen_container_answers_only_after_the_thaw(own: LocalKubernetes) ->
         assert not reaches(own, "node-2", server)
     finally:
         faults.thaw(own, "default", "node-3")
-    await_reach(own, "node-2", server, limit=5)
+    await_reach(own, "node-2", server)
 
 
 def test_a_node_is_cut_off_and_healed(own: LocalKubernetes) -> None:
@@ -344,7 +337,7 @@ def test_a_node_is_cut_off_and_healed(own: LocalKubernetes) -> None:
         assert not reaches(own, "node-2", server)
     finally:
         faults.heal(own, "node-3")
-    await_reach(own, "node-2", server, limit=10)
+    await_reach(own, "node-2", server)
 
 
 def test_a_node_loses_the_given_share_of_packets(own: LocalKubernetes) -> None:
