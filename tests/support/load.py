@@ -21,6 +21,7 @@ from typing import Self
 from tests.support.consul import Consul, client_names, wait_for
 from tools import toolchain
 
+CLIENTS = 3
 WORKERS = 9
 
 # A worker waits this long for an answer. A write without an answer may still take effect.
@@ -60,6 +61,11 @@ class Call:
         """Return whether this is a write that has taken effect."""
         return not self.Unknown and (self.Kind == "put" or (self.Kind == "cas" and self.OK))
 
+    @property
+    def client(self) -> int:
+        """Return the number of the worker's own client."""
+        return self.Worker % CLIENTS
+
 
 def judge(history: list[Call]) -> str:
     """Return what the checker says about a history. Raise AssertionError unless it is linearizable."""
@@ -71,13 +77,15 @@ def judge(history: list[Call]) -> str:
     return result.stdout
 
 
-def allowed_gap(aim: float, runs: int = 1) -> float:
-    """Return the longest gap, in seconds, that the median of these runs may have.
+def longest_gap(history: Sequence[Call], end: int) -> float:
+    """Return the longest time, in seconds, in which the workers of one client had no write acknowledged.
 
-    A single run may have twice the aim, because it may meet a busy moment of the machine: with Pulumi on the same two
-    cores, writes stood still for up to 0.7 s without any event in Consul.
+    It counts from the first call of the history until `end`, which is in ns.
     """
-    return aim if runs > 1 else 2 * aim
+    start = min(call.Start for call in history)
+    writes = [call for call in history if call.acknowledged and call.End < end]
+    by_client = (sorted(call.End for call in writes if call.client == client) for client in range(CLIENTS))
+    return max(later - earlier for ends in by_client for earlier, later in pairwise([start, *ends, end])) / 1e9
 
 
 class Load:
@@ -102,13 +110,14 @@ class Load:
         self._folder = f"load/{time.time_ns()}"
 
     def __enter__(self) -> Self:
-        """Start the load, and return when the first write is acknowledged."""
+        """Start the load, and return when a write is acknowledged for each client."""
         with ExitStack() as stack:
             stack.callback(self._join)
-            self._forwards += [stack.enter_context(Forward(self._consul, name)) for name in sorted(client_names(3))]
+            clients = sorted(client_names(CLIENTS))
+            self._forwards += [stack.enter_context(Forward(self._consul, name)) for name in clients]
             for thread in self._threads:
                 thread.start()
-            wait_for("acknowledged write", lambda: any(call.acknowledged for call in list(self.history)), 30)
+            wait_for("first writes", self._all_have_written, 30)
             self._stack = stack.pop_all()
         return self
 
@@ -123,6 +132,9 @@ class Load:
                     wait_for(f"value of {key}", partial(self._read, key, connections))
                 judge(self.history)
                 self._consul.consul("kv", "delete", "-recurse", self._folder)
+
+    def _all_have_written(self) -> bool:
+        return len({call.client for call in list(self.history) if call.acknowledged}) == CLIENTS
 
     def _join(self) -> None:
         self._stop.set()
@@ -143,14 +155,13 @@ class Load:
         self._consul = replace(self._consul, token=token)
 
     def longest_gap(self) -> float:
-        """Return the longest time, in seconds, between two acknowledged writes, or the last one and the load's end."""
-        ends = [call.End for call in self.history if call.acknowledged and call.End < self._ended]
-        return max(later - earlier for earlier, later in pairwise([*sorted(ends), self._ended])) / 1e9
+        """Return the longest gap of any one client, in seconds. Call it after the block."""
+        return longest_gap(self.history, self._ended)
 
     def _work(self, worker: int) -> None:
         chance = random.Random(worker)  # noqa: S311 - not a secret
         connections: dict[int, HTTPSConnection] = {}
-        own = worker % len(self._forwards)
+        own = worker % CLIENTS
         clients = self._forwards[own:] + self._forwards[:own]
         count = 0
         known: tuple[str, str, int] = ("", "", 0)
