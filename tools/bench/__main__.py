@@ -13,6 +13,7 @@ from tools.bench import (
     bring_up,
     capacity,
     everyday,
+    fault_gaps,
     large_mesh,
     make_up,
     previews,
@@ -33,6 +34,7 @@ class Part(StrEnum):
     PREVIEWS = "previews"
     UP = "up"
     EVERYDAY = "everyday"
+    FAULTS = "faults"
     MESH = "mesh"
     SERVICES = "services"
     READINESS = "readiness"
@@ -44,6 +46,7 @@ _ON_A_CLUSTER = {
     Part.PREVIEWS: previews.measure,
     Part.UP: bring_up.measure,
     Part.EVERYDAY: everyday.measure,
+    Part.FAULTS: fault_gaps.measure,
     Part.MESH: sidecars.measure,
     Part.SERVICES: synced_services.measure,
     Part.READINESS: synced_pods.measure,
