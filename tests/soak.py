@@ -1,24 +1,19 @@
-"""A cluster that changes for hours under load, while a random fault hits each change.
-
-Only `make soak HOURS=n` runs it.
-"""
+"""`make soak HOURS=n`: a cluster changes under load, while a random fault hits each change."""
 
 import json
 import random
 import re
 import time
-from collections import Counter
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
-from statistics import median
 from typing import Any
 
 import pytest
 
 from tests.support.consul import Consul, ready, wait_for
-from tests.support.faults import ANYTIME, SETTLE_SECONDS, Fault, Scene, all_healthy
+from tests.support.faults import FAULTS, SETTLE_SECONDS, Scene, all_healthy
 from tests.support.load import Load
+from tests.support.local_kubernetes import local_kubernetes
 from tests.support.operations import consul_cluster, rotate
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import Stack
@@ -87,7 +82,7 @@ def managed(stack: Stack) -> Consul:
     return Consul(stack.kubeconfig, E2E_NAMESPACE, stack.outputs()["managementToken"])
 
 
-def strike(cluster: LocalKubernetes, stack: Stack, fault: Fault, seconds: float) -> None:
+def strike(cluster: LocalKubernetes, stack: Stack, fault: str, seconds: float) -> None:
     """Cause a fault after some seconds, at the server that leads then.
 
     An update fails after any crash in a pod that it has started. So delete these pods, as
@@ -97,7 +92,7 @@ def strike(cluster: LocalKubernetes, stack: Stack, fault: Fault, seconds: float)
     before = consul.uids()
     time.sleep(seconds)
     # While an update writes the state, the outputs cannot always be read.
-    fault.cause(wait_for("leader", lambda: Scene.now(cluster, stack, managed(stack))))
+    FAULTS[fault](wait_for("leader", lambda: Scene.now(cluster, stack, managed(stack))))
     time.sleep(_RESTART_SECONDS)
     for agent, restarts in consul.restarts().items():
         if restarts and consul.uids().get(agent) != before.get(agent):
@@ -118,7 +113,7 @@ def token_of_load(consul: Consul) -> str:
 
 
 def play(
-    cluster: LocalKubernetes, stack: Stack, token: str, change: Change, fault: Fault, seconds: float
+    cluster: LocalKubernetes, stack: Stack, token: str, change: Change, fault: str, seconds: float
 ) -> tuple[Load, str]:
     """Change the stack under load while a fault hits it; return the load, and why the change failed at first.
 
@@ -144,37 +139,29 @@ def play(
     return load, failure
 
 
-def test_no_fault_during_a_change_loses_a_write(
-    request: pytest.FixtureRequest, cluster: LocalKubernetes, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
-    started = time.monotonic()
-    end: float = started + request.config.option.hours * 3600
-    cluster.load_image(toolchain.consul_image("consul-previous-image"))
+@pytest.fixture
+def cluster(tmp_path_factory):
+    with local_kubernetes("soak", tmp_path_factory.mktemp("devcluster")) as cluster:
+        cluster.load_image(toolchain.consul_image("consul-previous-image"))
+        yield cluster
+
+
+def test_no_fault_during_a_change_loses_a_write(request, cluster, tmp_path, capsys):
+    end = time.monotonic() + request.config.option.hours * 3600
     stack = Stack(tmp_path / "stack", kubeconfig=cluster.kubeconfig)
-    gaps: list[float] = []
-    calls: Counter[str] = Counter()
     while time.monotonic() < end:
         # Each change is made once in the life of a cluster.
         stack.configure(FIRST)
         stack.up()
         token = token_of_load(managed(stack))
         for name in random.sample(sorted(CHANGES), len(CHANGES)):
-            fault, seconds = random.choice(ANYTIME), random.uniform(0, _LATEST_FAULT_SECONDS)  # noqa: S311 - no secrets
+            fault, seconds = random.choice([*FAULTS]), random.uniform(0, _LATEST_FAULT_SECONDS)  # noqa: S311 - no secrets
             with capsys.disabled():
-                minutes = (time.monotonic() - started) / 60
-                print(f"\n{minutes:5.1f} min: {name}, {fault.name} after {seconds:.0f} s", end=": ", flush=True)
-            load, failure = play(cluster, stack, token, CHANGES[name], fault, seconds)
-            gaps.append(load.longest_gap())
-            calls.update(all=len(load.history), writes=sum(call.acknowledged for call in load.history))
-            with capsys.disabled():
-                print(f"{gaps[-1]:.2f} s, {len(load.history)} calls", end="")
+                print(f"\n{name}, {fault} after {seconds:.0f} s", end=": ", flush=True)
+                load, failure = play(cluster, stack, token, CHANGES[name], fault, seconds)
+                print(f"longest gap {load.longest_gap():.2f} s, {len(load.history)} calls")
                 if failure:
-                    print("; failed at first:", *re.findall(r"\* .*", failure)[:3] or [failure[-500:]], end="")
+                    print("The change failed at first:", *re.findall(r"\* .*", failure)[:3] or [failure[-500:]])
             if time.monotonic() > end:
                 break
         stack.pulumi("destroy", "--yes", "--skip-preview")
-    with capsys.disabled():
-        print(
-            f"\n{len(gaps)} changes, {calls['all']} calls, {calls['writes']} acknowledged writes."
-            f" Longest gap: median {median(gaps):.2f} s, largest {max(gaps):.2f} s"
-        )
