@@ -1,1 +1,1 @@
-"""Pulumi.prod.yaml as it is shipped, and the programs of other projects."""
+"""Production: the README's program, and Pulumi.prod.yaml from its first update to its teardown."""
