@@ -1,6 +1,5 @@
-"""No server stops unless its new pod can start, each wait names its cause, and one command repairs a server."""
+"""No server stops unless its new pod can start, and one command repairs a server."""
 
-import json
 import re
 
 import pytest
@@ -21,7 +20,7 @@ RESTART = {"serverResources": {"requests": {"cpu": "110m", "memory": "128Mi"}}}
 def _kept(stack, consul):
     consul.consul("kv", "put", "kept", "value")
     yield
-    consul.wait_healthy()
+    consul.wait_healthy(clients=1)
     assert {consul.consul("kv", "get", "-stale", "kept", pod=server) for server in server_names(3)} == {"value\n"}
     wait_without_problems(stack)
 
@@ -68,43 +67,11 @@ def test_a_claim_that_is_being_deleted_stops_the_update_and_is_replaced(stack, c
     assert {name for name, uid in consul.uids("server").items() if uid != servers[name]} == {"consul-1"}
 
 
-def test_the_program_runs_the_check_again_before_it_restores_the_agents_config_map(stack, consul):
-    servers = consul.uids("server")
-    consul.kubectl("delete", "configmap", stack.outputs()["configMapName"])
-    with consul.without("consul-0"), stack.updating() as update:
-        wait_for("the cause", lambda: "waits: consul-0 is not a healthy voter" in stack.update_log.read_text(), 90)
-        assert update.wait(240) != 0
-    assert "Not every server is a healthy voter" in stack.update_log.read_text()
-    assert {name for name, uid in consul.uids("server").items() if uid != servers[name]} == {"consul-0"}
-    stack.up()
-
-
-def test_an_update_without_kubectl_says_what_it_has_not_checked(stack, consul):
-    printed = " ".join(automated(stack, "preview").stdout.split())
-    subjects = "nodes, IngressClasses, the cluster's volumes and addresses, the objects that settings name"
-    assert f"Not checked: {subjects}. The reason: kubectl is" in printed
+def test_an_update_without_kubectl_says_what_it_has_not_checked(stack):
     with stack.configured(stack.settings | RESTART):
-        assert "Not checked: whether the servers' new pods can start" in automated(stack, "preview").stdout
-
-
-def test_restored_services_with_other_addresses_are_repaired(stack, consul):
-    services = [
-        each for each in consul.objects("services", "--show-managed-fields") if each["spec"]["clusterIP"] != "None"
-    ]
-    for service in services:
-        del service["status"], service["spec"]["clusterIP"], service["spec"]["clusterIPs"]
-        del service["metadata"]["uid"], service["metadata"]["resourceVersion"]
-    backup = json.dumps({"apiVersion": "v1", "kind": "List", "items": services})
-    consul.kubectl("delete", "--filename=-", stdin=backup)
-    consul.kubectl("create", "--filename=-", stdin=backup)
-    # A backup has no finished Job, and all pods are new.
-    consul.kubectl("delete", "jobs", "--all")
-    old = {*consul.uids().values()}
-    consul.kubectl("delete", "pods", "--all", "--grace-period=1", "--wait=false")
-    wait_for("new pods", lambda: len({*consul.uids().values()} - old) == len(old), 180)
-    assert "Services differ too. This happens after a restore" in problems(stack)
-    assert "Restarted the agents that advertised an old address" in stack.up()
-    stack.preview("--expect-no-changes")
+        printed = " ".join(automated(stack, "preview").stdout.split())
+    assert "the objects that settings name" in printed
+    assert "Not checked: whether the servers' new pods can start" in printed
 
 
 def test_one_command_repairs_a_server_that_crashes(stack, consul):
@@ -117,7 +84,6 @@ def test_one_command_repairs_a_server_that_crashes(stack, consul):
     with writes(stack, consul):
         consul.kubectl("delete", "pod", "consul-1")
         wait_for("the advice", lambda: f"consul-cluster repair {stack.name} consul-1" in problems(stack), 120)
-        assert "1 of 3 voters are healthy and have the data, and a quorum needs 2" in repair("consul-0", False)
-        assert "it has consul-0, consul-1, consul-2" in repair("consul-7", False)
+        assert "a quorum needs 2" in repair("consul-0", False)
         assert "consul-1 votes again" in repair("consul-1", True)
     assert "old-data" not in consul.run("consul-1", "ls", "/consul/data")

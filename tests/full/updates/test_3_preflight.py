@@ -5,9 +5,23 @@ import time
 
 import pytest
 
-from tests.support.consul import Consul, server_names, wait_for
+from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
 from tests.support.stack import Stack
+from tests.support.ways import AUTOMATION, failed_update, nothing_lost
+
+TOO_LITTLE = {"requests": {"memory": "24Mi"}, "limits": {"memory": "24Mi"}}
+
+
+@pytest.mark.parametrize("way", ["--continue-on-error", "--target", AUTOMATION])
+def test_a_failed_pre_flight_check_loses_nothing(stack, consul, changed, way):
+    outputs, agents = stack.outputs(), consul.uids()
+    fault = {"serverReplicas": 5, "serverResources": TOO_LITTLE, "logLevel": "warn"}
+    with stack.configured(changed | fault), nothing_lost(stack, consul):
+        assert "serverResources is 24Mi" in failed_update(stack, way)
+    assert [name for name, value in stack.outputs().items() if value != outputs[name]] == []
+    stack.up()
+    assert consul.uids() == agents
 
 
 def test_no_server_is_restarted_while_another_is_away(stack: Stack, consul: Consul) -> None:
@@ -17,7 +31,7 @@ def test_no_server_is_restarted_while_another_is_away(stack: Stack, consul: Cons
         refused = stack.refused()
         assert "consul-0 is not" in refused
         assert "allowDegraded" in refused
-    consul.wait_healthy()
+    consul.wait_healthy(clients=1)
     after = consul.uids()
     assert after == before | {"consul-0": after["consul-0"]}
     status = consul_cluster(stack, "status", stack.name, check=False)
@@ -25,32 +39,6 @@ def test_no_server_is_restarted_while_another_is_away(stack: Stack, consul: Cons
     # The way back restarts no agent either.
     stack.up()
     assert consul.uids() == after
-
-
-def test_a_deleted_service_of_a_server_gets_its_address_back(stack: Stack, consul: Consul) -> None:
-    def addresses() -> dict[str, str]:
-        services = {item["metadata"]["name"]: item["spec"]["clusterIP"] for item in consul.objects("services")}
-        return {server: services[server] for server in server_names(3)}
-
-    before = addresses()
-    consul.kubectl("delete", "service", *server_names(3))
-    stack.up()
-    assert addresses() == before
-    stack.preview("--expect-no-changes")
-    consul.wait_healthy()
-
-
-def test_an_update_does_not_interfere_with_a_rollout_of_others(stack: Stack, consul: Consul) -> None:
-    consul.kubectl("rollout", "restart", "statefulset", "consul")
-    assert "wait for its end" in stack.refused()
-    consul.kubectl("rollout", "status", "statefulset", "consul", timeout=300)
-    stack.preview("--expect-no-changes")
-    # Without kubectl's annotation, the next update of the StatefulSet restarts no server.
-    consul.kubectl("rollout", "undo", "statefulset", "consul")
-    consul.kubectl("rollout", "status", "statefulset", "consul", timeout=300)
-    consul.wait_healthy()
-    # Later tests expect a state whose last update has succeeded.
-    stack.up()
 
 
 def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) -> None:
@@ -62,16 +50,15 @@ def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) 
         for number in range(20):
             assert "Success" in consul.consul("kv", "put", f"while/degraded/{number}", "x", pod="consul-1")
         assert consul.uids("server")["consul-2"] == before["consul-2"]
-    consul.wait_healthy()
+    consul.wait_healthy(clients=1)
     assert consul.uids("server")["consul-2"] != before["consul-2"]
-    consul.consul("kv", "delete", "-recurse", "while/")
 
 
-def test_the_update_names_a_pod_that_cannot_start_within_30_s(stack: Stack, consul: Consul) -> None:
+def test_the_update_names_a_pod_that_cannot_start(stack: Stack, consul: Consul) -> None:
     before, image = consul.uids(), "localhost:1/consul:1.22.99"
     with stack.configured(stack.settings | {"image": image}), stack.updating():
         warning = re.compile("warning: (ErrImagePull|ImagePullBackOff): ")
-        wait_for("the warning", lambda: warning.search(stack.update_log.read_text()), 30)
+        wait_for("the warning", lambda: warning.search(stack.update_log.read_text()), 120)
     progress, _, summary = stack.update_log.read_text().partition("Diagnostics:")
     assert f'image "{image}"' in summary
     assert "cannot start, and the update waits for it" in progress

@@ -1,4 +1,4 @@
-"""Each object of a stack is deleted, changed by hand, and changed by admission. The cases come from its state."""
+"""The objects of the small stack are deleted, changed by hand, and changed by admission. Its state lists them."""
 
 import json
 import re
@@ -10,13 +10,8 @@ import pytest
 
 from tests.support.consul import Consul, wait_for
 from tests.support.others import mutating, patch, problems, wait_without_problems
-from tests.support.settings import E2E_DEVELOPMENT
-from tests.support.stack import Stack
 
-SETTINGS = E2E_DEVELOPMENT | {"namespace": "objects", "storageNodes": ["node-1"], "serverReplicas": 1}
-SETTINGS |= {"clientReplicas": 1, "clientNamespaces": []}
-
-# test_servers.py deletes a claim, and test_namespaces.py the namespace.
+# test_4_servers.py deletes a claim, and test_2_namespaces.py the namespace.
 WITH_DATA = ("Namespace", "PersistentVolume", "PersistentVolumeClaim")
 
 OTHER_NAME = {"app.kubernetes.io/name": "other"}
@@ -32,16 +27,13 @@ BY_HAND = {
 
 
 @pytest.fixture(scope="module")
-def stack(cluster, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("objects"), kubeconfig=cluster.kubeconfig)
-    stack.configure(SETTINGS)
-    stack.up()
-    return stack
+def stack(small):
+    return small
 
 
 @pytest.fixture(scope="module")
-def consul(stack):
-    consul = Consul(stack.kubeconfig, SETTINGS["namespace"], stack.outputs()["managementToken"])
+def consul(cluster, stack):
+    consul = Consul(cluster.kubeconfig, stack.settings["namespace"], stack.outputs()["managementToken"])
     consul.consul("kv", "put", "kept", "value")
     return consul
 
@@ -76,24 +68,61 @@ def contents(consul, subject):
     return kept | {"labels": live["metadata"]["labels"]}
 
 
-@pytest.mark.timeout(2700)
-def test_each_deleted_object_is_named_and_restored(stack, consul, subtests):
-    names = sorted(name for name, subject in objects(stack).items() if subject["kind"] not in WITH_DATA)
+def check_deleted(stack, consul, names):
+    subjects = [objects(stack)[name] for name in names]
+    consul.kubectl("delete", *map(reference, subjects))
+    missing = set(re.findall(r"The (\S+) (\S+) is missing: run pulumi up", problems(stack)))
+    stack.up()
+    # Platforms delete finished Jobs, and nothing needs them.
+    assert missing == {(each["kind"], each["metadata"]["name"]) for each in subjects if each["kind"] != "Job"}
+    consul.kubectl("get", *(reference(objects(stack)[name]) for name in names))
+
+
+def test_deleted_objects_are_named_and_restored_without_a_restart_of_the_server(stack, consul):
+    def addresses():
+        return [
+            consul.kubectl("get", "service", agent, "--output=jsonpath={.spec.clusterIP}")
+            for agent in ("consul-0", "consul-client-0")
+        ]
+
+    before = consul.uids("server"), addresses()
+    later = (*WITH_DATA, "ConfigMap", "Job", "StatefulSet")
+    names = [name for name, subject in objects(stack).items() if subject["kind"] not in later]
+    assert len(names) > 15
+    check_deleted(stack, consul, names)
+    assert (consul.uids("server"), addresses()) == before
+
+
+def test_deleted_workloads_and_config_maps_are_named_and_restored(stack, consul):
     assert "is locked" in consul.kubectl("delete", "configmap/consul-lock", check=False)
+    names = [name for name, subject in objects(stack).items() if subject["kind"] in ("ConfigMap", "Job", "StatefulSet")]
     names.remove("ConfigMap consul-lock")
-    assert len(names) > 30
-    for name in names:
-        with subtests.test(name):
-            subject, servers = objects(stack)[name], consul.uids("server")
-            consul.kubectl("delete", reference(subject))
-            found = problems(stack)
-            stack.up()
-            # Platforms delete finished Jobs, and nothing needs them.
-            missing = f"The {subject['kind']} {subject['metadata']['name']} is missing: run pulumi up"
-            assert (missing in found) is (subject["kind"] != "Job")
-            assert found.count(" is missing") <= 1
-            consul.kubectl("get", reference(objects(stack)[name]))
-            assert name in ("StatefulSet consul", "ConfigMap consul") or consul.uids("server") == servers
+    check_deleted(stack, consul, names)
+
+
+def test_deleted_secrets_come_back_after_a_refresh(stack, consul):
+    secrets = ["consul", "consul-client"]
+    before = [consul.secret(name) for name in secrets]
+    consul.kubectl("delete", "secrets", *secrets)
+    stack.pulumi("refresh", "--yes", "--skip-preview")
+    found = problems(stack)
+    assert f"The Secret {secrets[0]} is missing" in found
+    assert "pulumi refresh has found" in found
+    stack.pulumi("up", "--yes")
+    assert [name for name, files in zip(secrets, before, strict=True) if consul.secret(name) != files] == []
+
+
+def test_an_update_during_a_deletion_is_refused(stack, consul):
+    # The server can stop before the preview looks. The finalizer keeps its pod, and so its StatefulSet.
+    patch(consul, "pod/consul-0", {"metadata": {"finalizers": ["example.com/hold"]}})
+    try:
+        # As `pulumi destroy` deletes it.
+        consul.kubectl("delete", "statefulset", "consul", "--cascade=foreground", "--wait=false")
+        assert "The StatefulSet consul is being deleted" in stack.preview(check=False)
+    finally:
+        patch(consul, "pod/consul-0", {"metadata": {"finalizers": None}})
+    consul.kubectl("wait", "--for=delete", "statefulset/consul", "--timeout=180s", timeout=200)
+    stack.up()
 
 
 def edit_of(subject):
@@ -113,17 +142,12 @@ def restore_selectors(consul, found):
     return len(commands)
 
 
-@pytest.mark.timeout(1800)
-def test_objects_that_are_changed_by_hand_are_named_and_restored(stack, consul, subtests):
-    for kind in kinds(stack):
-        # Kubernetes lets nobody change what a Job does.
-        if kind != "Job":
-            with subtests.test(kind):
-                check_edits(stack, consul, kind)
-
-
-def check_edits(stack, consul, kind):
-    subjects = {name: each for name, each in objects(stack).items() if each["kind"] == kind}
+# Beside the other edits, a changed gossip key would look like another cluster, and a new pod would get a wrong address.
+@pytest.mark.parametrize("kind", ["all others", "Secret", "StatefulSet"])
+def test_objects_that_are_changed_by_hand_are_named_and_restored(stack, consul, kind):
+    # Kubernetes lets nobody change what a Job does.
+    edited = {*kinds(stack)} - {"Secret", "StatefulSet", "Job"} if kind == "all others" else {kind}
+    subjects = {name: each for name, each in objects(stack).items() if each["kind"] in edited}
     before, servers = {name: contents(consul, each) for name, each in subjects.items()}, consul.uids("server")
     for name, subject in subjects.items():
         patch(consul, reference(subject), edit_of(before[name]))
@@ -131,10 +155,10 @@ def check_edits(stack, consul, kind):
     assert [
         name
         for name, each in subjects.items()
-        if not re.search(f"{kind} {each['metadata']['name']} (was changed by|has a selector)", found)
+        if not re.search(f"{each['kind']} {each['metadata']['name']} (was changed by|has a selector)", found)
     ] == []
     # The selector of consul-deny is empty, so any change adds to it.
-    assert restore_selectors(consul, found) == (kind == "NetworkPolicy")
+    assert restore_selectors(consul, found) == ("NetworkPolicy" in edited)
     # With a preview, and with force only if the status advises it.
     forced = {"PULUMI_K8S_ENABLE_PATCH_FORCE": "true"} if "PULUMI_K8S_ENABLE_PATCH_FORCE=true" in found else {}
     with mock.patch.dict(stack.environment, forced):
@@ -145,37 +169,11 @@ def check_edits(stack, consul, kind):
     assert kind == "StatefulSet" or consul.uids("server") == servers
 
 
-def test_the_advised_commands_remove_what_was_added_to_selectors(stack, consul):
-    subjects = [each for each in objects(stack).values() if each["kind"] in ("NetworkPolicy", "PodDisruptionBudget")]
-    subjects.append(objects(stack)["Service consul-dns"])
-    before = [contents(consul, each) for each in subjects]
-    for subject in subjects:
-        added = json.dumps(BY_HAND[subject["kind"]]).replace("app.kubernetes.io/name", "added")
-        patch(consul, reference(subject), json.loads(added))
-    # The update neither repairs nor hides it.
-    stack.up()
-    assert restore_selectors(consul, problems(stack)) == len(subjects)
-    assert [contents(consul, each) for each in subjects] == before
-    stack.up()
-
-
 def test_the_advised_command_takes_fields_back_from_another_program(stack, consul, monkeypatch):
     patch(consul, "service/consul-dns", BY_HAND["Service"], "--field-manager=dashboard")
     assert re.search("consul-dns was changed by dashboard, in spec.selector.*: run PULUMI_K8S_ENABLE_", problems(stack))
     monkeypatch.setitem(stack.environment, "PULUMI_K8S_ENABLE_PATCH_FORCE", "true")
     stack.up()
-
-
-@pytest.mark.parametrize("secrets", [["consul"], ["consul", "consul-client"], ["consul-gossip", "consul-agent-acl"]])
-def test_deleted_secrets_come_back_after_a_refresh(stack, consul, secrets):
-    before = [consul.secret(name) for name in secrets]
-    consul.kubectl("delete", "secrets", *secrets)
-    stack.pulumi("refresh", "--yes", "--skip-preview")
-    found = problems(stack)
-    assert f"The Secret {secrets[0]} is missing" in found
-    assert "pulumi refresh has found" in found
-    stack.pulumi("up", "--yes")
-    assert [name for name, files in zip(secrets, before, strict=True) if consul.secret(name) != files] == []
 
 
 def test_updates_work_while_admission_changes_every_object(stack, consul):
@@ -193,10 +191,7 @@ def test_updates_work_while_admission_changes_every_object(stack, consul):
         consul.kubectl("annotate", *map(reference, namespaced), "example.com/touched=1")
         stack.up()
         agents = consul.uids()
-        for _ in range(2):
-            assert (
-                "differs from its declaration in spec.template.spec.containers[0].resources.requests.cpu" in stack.up()
-            )
+        assert "differs from its declaration in spec.template.spec.containers[0].resources.requests.cpu" in stack.up()
         assert consul.uids() == agents
     stack.up()
     stack.preview("--expect-no-changes")

@@ -1,12 +1,15 @@
 """A stack leaves the namespaces of others alone, and notices that it is connected to another Kubernetes cluster."""
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.support.consul import Consul
+from tests.support.secrets import shows
 from tests.support.stack import WITHOUT_CLUSTER, Stack
+from tests.support.ways import automated, project_with
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 NAMESPACE = "shared"
@@ -56,3 +59,26 @@ def test_another_kubernetes_cluster_is_refused(stacks: tuple[Stack, Stack], clus
 def refusal(stack: Stack) -> str:
     """Preview the stack and return what the command prints, in one line."""
     return " ".join(stack.preview(check=False).split())
+
+
+def test_the_automation_api_takes_over_nothing(stack, consul, tmp_path):
+    other = Stack(tmp_path / "stack", stack.name, stack.kubeconfig, project_with(tmp_path / "project"))
+    theirs = Consul(stack.kubeconfig, "theirs")
+    theirs.kubectl("create", "namespace", "theirs")
+    secret = {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "consul"}, "stringData": {"a": "swordfish"}}
+    theirs.kubectl("apply", "--filename=-", stdin=json.dumps(secret))
+    before = theirs.kubectl("get", "namespace/theirs", "secret/consul", "--output=yaml"), consul.lasting_objects()
+    for settings, reason in (
+        ({"namespace": "theirs"}, "theirs exists, and was created by kubectl-create"),
+        ({"namespace": "theirs", "createNamespace": False}, "already has a cluster consul"),
+        # The stack has the same name as the cluster's, as after the loss of its state.
+        ({}, "already has a cluster consul"),
+    ):
+        other.configure(stack.settings | settings)
+        assert reason in " ".join(automated(other, "up").stdout.split())
+        assert not shows(other.state.read_text(), "swordfish")
+        assert automated(other, "destroy").returncode == 0
+    assert (
+        theirs.kubectl("get", "namespace/theirs", "secret/consul", "--output=yaml"),
+        consul.lasting_objects(),
+    ) == before
