@@ -130,7 +130,7 @@ def edit_of(subject):
         # The kubelet would give broken files to the agents, and take up to 90 s to replace them again.
         return {"data": {key: b64encode(b64decode(value) + b"\n").decode() for key, value in subject["data"].items()}}
     if subject["kind"] == "ConfigMap" and "data" in subject:
-        return {"data": dict.fromkeys(subject["data"], json.dumps({"advertise_addr": "192.0.2.1"}))}
+        return {"data": dict.fromkeys(subject["data"], json.dumps({"advertise_addr": "127.0.0.2"}))}
     return BY_HAND.get(subject["kind"], OTHER_LABEL)
 
 
