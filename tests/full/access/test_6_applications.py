@@ -1,15 +1,42 @@
 """Pods become instances of services by an annotation, and keep their place and their locks when clients restart."""
 
 import json
+import re
 import time
+
+import pytest
 
 from tests.support.applications import account, application, instances, sidecar_log, tokens_of, unharmed, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import pod, running
-from tests.support.stack import Stack
+from tests.support.sites import explained
+from tests.support.stack import PROJECT_DIR, Stack
+
+pytestmark = pytest.mark.usefixtures("change")
 
 
-def test_tags_metadata_ports_and_a_grpc_check(apps: Consul, consul: Consul) -> None:
+def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, consul: Consul) -> None:
+    (file,) = re.findall(
+        r"kubectl -n shop apply -f (\S+)", (PROJECT_DIR / "docs/how-to/addons/applications.md").read_text()
+    )
+    apps.kubectl("apply", "--filename", str(PROJECT_DIR / file))
+    try:
+        wait_for("two instances", lambda: len(instances(consul, "web")) == 2)
+        first, second = (each["Service"] for each in instances(consul, "web"))
+        name, caller = first["Meta"]["pod-name"], second["Meta"]["pod-name"]
+        assert (first["Address"], first["Port"]) == (apps.address(name), 8080)
+        visible = sidecar_log(apps, name) + json.dumps(apps.objects("pods"))
+        assert [token["SecretID"] in visible for token in tokens_of(consul, "web")] == [False, False]
+
+        apps.kubectl("delete", "pod", name, "--wait=false")
+        wait_for("deregistration", lambda: first["ID"] not in json.dumps(instances(consul, "web", "")))
+        assert apps.run(caller, "curl", "--silent", "--max-time", "2", f"{first['Address']}:8080/health") == "ok\n"
+    finally:
+        apps.kubectl("delete", "--filename", str(PROJECT_DIR / file))
+    wait_for("end of all instances", lambda: not instances(consul, "web", "") and not tokens_of(consul, "web"))
+
+
+def test_tags_metadata_ports_and_a_grpc_check(stack: Stack, apps: Consul, consul: Consul) -> None:
     rule = 'traefik.http.routers.a.rule=Host(`a.example`, "b.example")'
     named = application(
         "named", port="http=80,\nadmin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
@@ -29,7 +56,8 @@ def test_tags_metadata_ports_and_a_grpc_check(apps: Consul, consul: Consul) -> N
         apps.run("grpc", "sh", "-c", "touch /tmp/start")
         wait_for("answer by gRPC", lambda: "code = Unimplemented" in sidecar_log(apps, "grpc"))
         apps.run("named-0", "sh", "-c", "rm /tmp/health")
-        wait_for("critical instance", lambda: not instances(consul, "named"), 15)
+        wait_for("critical instance", lambda: not instances(consul, "named"))
+        assert "FAIL  check" in explained(stack, "apps/named-0", check=False)
     assert instances(consul, "named", "") == []
 
 
@@ -87,4 +115,8 @@ def test_an_address_leads_to_one_client_and_locks_survive_its_restart(
             time.sleep(5)
         assert consul.consul("kv", "get", "-detailed", "holder/.lock") == before
     wait_for("one registration for each pod", lambda: len(instances(consul, "app", "")) == 3)
-    consul.consul("kv", "delete", "-recurse", "holder")
+
+
+def test_a_preview_warns_if_pods_have_the_name_of_a_new_external_service(stack, apps):
+    with stack.configured(stack.settings | {"externalServices": {"app": ["192.168.0.9:80"]}}):
+        assert "externalServices.app: pods use this name too" in stack.preview()

@@ -4,7 +4,7 @@ import base64
 
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.stack import Stack
-from tests.support.strangers import acl, agent, forget, tls_config
+from tests.support.strangers import acl, agent, tls_config
 
 
 def test_an_agent_without_a_token_cannot_join(stack: Stack, consul: Consul) -> None:
@@ -34,5 +34,4 @@ def test_a_call_without_a_certificate_is_refused(stack: Stack, consul: Consul) -
         wait_for("refusal", lambda: "rpc error" in consul.kubectl("logs", "stranger"))
         answer = consul.consul("kv", "put", "stranger", "was here", pod="stranger", check=False)
         assert "Error!" in answer
-    forget(consul, "stranger")
     assert "No key exists" in consul.consul("kv", "get", "stranger", check=False)

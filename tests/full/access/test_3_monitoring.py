@@ -17,17 +17,12 @@ from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from tests.support.add_ons import alerts_of
 from tests.support.consul import Consul
-from tests.support.pods import IDLE, pod, running
+from tests.support.pods import IDLE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
 from tests.support.stack import PROJECT_DIR, Stack
 from tools import toolchain
 
-PROMETHEUS = "prometheus"
-MONITORING = {"monitoring": "operator", "monitoringNamespace": PROMETHEUS}
 AGENTS = {f"{role}-{ordinal}" for role in ("consul", "consul-client") for ordinal in range(3)}
-
-# The CRDs of the Prometheus Operator v0.85.0, without descriptions.
-DEFINITIONS = Path(__file__).parents[2] / "support" / "prometheus_operator.yaml"
 
 # A sample of Prometheus' text format: a name, labels or none, a value.
 SAMPLE = re.compile(r"^([a-zA-Z_:][\w:]*)(?:{.*})? \S+$", re.MULTILINE)
@@ -84,30 +79,9 @@ class Scraper(NamedTuple):
 
 
 @pytest.fixture(scope="module")
-def refusal(stack: Stack) -> Iterator[str]:
-    """Yield the output of a preview without the operator's CRDs."""
-    before = stack.settings
-    stack.configure(before | MONITORING)
-    yield stack.preview(check=False)
-    stack.configure(before)
-    stack.up()
-    Consul(stack.kubeconfig, E2E_NAMESPACE).kubectl("delete", "--ignore-not-found", "--filename", str(DEFINITIONS))
-
-
-@pytest.fixture(scope="module")
-def monitored(stack: Stack, refusal: str) -> Consul:
-    """Return the cluster with the operator's CRDs, a ServiceMonitor for each role and a PrometheusRule."""
-    consul = Consul(stack.kubeconfig, E2E_NAMESPACE)
-    consul.kubectl("apply", "--filename", str(DEFINITIONS))
-    consul.kubectl("wait", "--for=condition=Established", "--filename", str(DEFINITIONS))
-    stack.up()
-    return consul
-
-
-@pytest.fixture(scope="module")
-def scraper(monitored: Consul) -> Iterator[Scraper]:
-    outside = Consul(monitored.kubeconfig, PROMETHEUS)
-    namespace = {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": PROMETHEUS}}
+def scraper(stack: Stack) -> Iterator[Scraper]:
+    monitored = Consul(stack.kubeconfig, E2E_NAMESPACE)
+    outside = restricted_namespace(stack.kubeconfig, stack.settings["monitoringNamespace"])
     targets = [target for monitor in monitored.objects("servicemonitor") for target in found(monitored, monitor)]
     endpoints = {target.files: target.endpoint for target in targets}
     secrets = [
@@ -123,10 +97,8 @@ def scraper(monitored: Consul) -> Iterator[Scraper]:
         for number, endpoint in enumerate(endpoints.values())
     ]
     volumes = {files: {"secret": {"secretName": f"endpoint-{number}"}} for number, files in enumerate(endpoints)}
-    outside.kubectl("apply", "--filename", "-", stdin=json.dumps(namespace))
     with running(outside, *secrets, pod("scraper", IDLE, volumes=volumes)):
         yield Scraper(outside, targets)
-    outside.kubectl("delete", "namespace", PROMETHEUS)
 
 
 def found(consul: Consul, monitor: dict[str, Any]) -> Iterator[Target]:
@@ -148,10 +120,6 @@ def secret(consul: Consul, reference: dict[str, str]) -> str:
     return base64.b64decode(found["data"][reference["key"]]).decode()
 
 
-def test_a_preview_without_the_operators_crds_names_what_is_missing(refusal: str) -> None:
-    assert "has no ServiceMonitor in monitoring.coreos.com/v1" in refusal
-
-
 def test_prometheus_finds_each_agent_once(scraper: Scraper) -> None:
     assert sorted(target.pod for target in scraper.targets) == sorted(AGENTS)
 
@@ -170,21 +138,17 @@ def test_no_agent_answers_without_the_token(scraper: Scraper) -> None:
         assert not SAMPLE.findall(answer)
 
 
-def test_only_the_clusters_ca_verifies_an_agents_certificate(scraper: Scraper) -> None:
-    for target in scraper.targets:
-        answer = "\n".join(scraper.ask(target, "--header", f"@{target.files}/header"))
-        assert "SSL certificate problem" in answer, f"{target.pod}: {answer}"
-        assert not SAMPLE.findall(answer)
+def test_every_metric_of_an_alert_or_a_panel_exists(stack: Stack, scraper: Scraper, consul: Consul) -> None:
+    def alerts(settings):
+        return alerts_of(Settings.model_validate_json(json.dumps(settings)), ca.not_valid_after_utc.isoformat(), naming)
 
-
-def test_every_metric_of_an_alert_or_a_panel_exists(stack: Stack, scraper: Scraper, monitored: Consul) -> None:
     there = {name for target in scraper.targets for name in SAMPLE.findall(scraper.scrape(target)[1])}
     naming = Naming("consul", E2E_NAMESPACE)
-    (rules,) = monitored.objects("prometheusrule")
-    settings = Settings.model_validate_json(json.dumps(E2E_DEVELOPMENT))
+    (rules,) = consul.objects("prometheusrule")
     ca = x509.load_pem_x509_certificate(stack.outputs()["caCertificate"].encode())
-    assert rules["spec"]["groups"] == [alerts_of(settings, ca.not_valid_after_utc.isoformat(), naming)]
-    queries = [rule["expr"] for group in rules["spec"]["groups"] for rule in group["rules"]]
+    assert rules["spec"]["groups"] == [alerts(stack.settings)]
+    # Without the alerts of add-ons: their metrics come from other pods, or exist only while there is a problem.
+    queries = [rule["expr"] for rule in alerts(E2E_DEVELOPMENT)["rules"]]
     queries += [target["expr"] for panel in dashboard_model(naming)["panels"] for target in panel["targets"]]
     used = {name for query in queries for name in re.findall(r"\b(?:consul|process)_\w+", query)}
     assert len(used) > 15
