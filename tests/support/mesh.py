@@ -187,6 +187,28 @@ def running_example(namespace: Consul, path: str) -> Generator[None]:
         namespace.kubectl("delete", files, "--cascade=foreground")
 
 
+def example(path: str) -> list[dict[str, Any]]:
+    """Return the objects in a file below examples/."""
+    return [*yaml.safe_load_all((EXAMPLES.parent / path).read_text())]
+
+
+def apply(namespace: Consul, *objects: dict[str, Any]) -> None:
+    namespace.kubectl("apply", "--filename=-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
+
+
+def start(namespace: Consul, *objects: dict[str, Any]) -> None:
+    """Apply objects, and wait until their pods are ready. Unlike `running`, leave them in the namespace."""
+
+    def names(*kinds: str) -> list[str]:
+        return [f"{item['kind']}/{item['metadata']['name']}" for item in objects if item["kind"] in kinds]
+
+    apply(namespace, *objects)
+    if pods := names("Pod"):
+        namespace.kubectl("wait", "--for=condition=Ready", "--timeout=100s", *pods)
+    if workloads := names("Deployment", "StatefulSet"):
+        namespace.kubectl("rollout", "status", *workloads)
+
+
 def rules(name: str, *entries: dict[str, Any]) -> dict[str, Any]:
     """Return a team's ConfigMap with config entries."""
     metadata = {"name": name, "labels": {"consul-cluster/rules": "true"}}
@@ -196,6 +218,17 @@ def rules(name: str, *entries: dict[str, Any]) -> dict[str, Any]:
 
 def allowing(service: str, caller: str) -> dict[str, Any]:
     return {"Kind": "service-intentions", "Name": service, "Sources": [{"Name": caller, "Action": "allow"}]}
+
+
+def wait_for_event(namespace: Consul, name: str, text: str) -> None:
+    """Wait until an Event of a team's ConfigMap has a text."""
+    wait_for(text, lambda: text in namespace.kubectl("describe", "configmap", name).partition("Events:")[2])
+
+
+def pods_of_syncs(consul: Consul) -> list[dict[str, Any]]:
+    return consul.objects(
+        "pods", "--selector=app.kubernetes.io/name in (consul-sync,consul-mesh-sync,consul-rules-sync)"
+    )
 
 
 def service_of(app: str, port: int = 8080) -> dict[str, Any]:
