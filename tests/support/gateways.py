@@ -34,7 +34,7 @@ def _typed(kind, **fields):
     return {"name": kind, "typed_config": {"@type": f"type.googleapis.com/envoy.extensions.{kind}", **fields}}
 
 
-def echo(name, account, *, tls="", **annotations):
+def echo(name: str, account: str, *, tls: str = "", **annotations: str) -> dict[str, Any]:
     """Return a pod that answers at port 8080, with TLS if `tls` names a Secret.
 
     The answer's header `seen` has the pod's name and the request's HEADERS. The paths /18 and /130 take
