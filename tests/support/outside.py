@@ -10,11 +10,8 @@ from itertools import cycle
 from pathlib import Path
 from typing import Any
 
-import pytest
-
 from tests.support.consul import Consul, wait_for
 from tools import toolchain
-from tools.devcluster.errors import DevclusterError
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.devcluster.machine import Machine, Part
 
@@ -72,14 +69,6 @@ class Outside:
     def address(self) -> str:
         """Return the machine's address."""
         return str(self.cluster.fleet.record.network.control_plane)
-
-    def reaches(self, address: str) -> bool:
-        """Return whether a server's RPC port answers at an address."""
-        call = ["curl", "--insecure", "--silent", "--show-error", "--max-time", "3", f"https://{address}:8300"]
-        # The server refuses a call without a certificate.
-        with pytest.raises(DevclusterError) as refused:
-            self._machine.run_on_network(call)
-        return "timed out" not in str(refused.value)
 
     @contextmanager
     def agent(self, outputs: dict[str, Any]) -> Generator[None]:

@@ -1,9 +1,8 @@
-"""Two stacks that are peers, in one Kubernetes or in two, and a load that shows what each knows of the other."""
+"""Two stacks that are peers, in one Kubernetes or in two."""
 
 import json
-from bisect import bisect_right
 from collections.abc import Generator
-from contextlib import AbstractContextManager, ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -11,34 +10,20 @@ from typing import Any, NamedTuple
 import yaml
 
 from tests.support.consul import Consul, wait_for
-from tests.support.mesh import STORES, with_mesh
+from tests.support.mesh import STORES, prepare, with_mesh
 from tests.support.operations import consul_cluster
-from tests.support.outside import SERVER_ADDRESSES
-from tests.support.pods import IDLE, INSIDE, pod, running
 from tests.support.stack import Stack
+from tools.devcluster import faults
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
+# A service outside the mesh that both sides export, and the address of its instance on each side.
+SHARED = "stock"
 ADDRESSES = {"east": "10.1.0.1", "west": "10.2.0.1"}
 _LINK = ("198.51.100.1", "198.51.100.2")
 LOAD_BALANCERS = "192.0.2.0/24"
 
-# Once a second, replace the only instance of `tick` by one whose ID is the time, and note which one the peer $0 has.
-_TICK = """
-    cd /tmp; : >written; : >seen
-    api() { curl --silent --fail --insecure --max-time 2 --header @header "$@"; }
-    while [ ! -e stop ]; do
-        id=$(date +%s) node='"Node":{"Node":"clock","Address":"10.0.0.1"}'
-        service='"Verb":"set","Node":"clock","Service":{"Service":"tick","ID":"'$id'"}'
-        check='"Node":"clock","CheckID":"up","Name":"up","Status":"passing"'
-        api --output /dev/null --request PUT https://consul-ui:8501/v1/txn --data '[{"Node":{"Verb":"delete",'$node'}},
-            {"Node":{"Verb":"set",'$node'}},{"Service":{'$service'}},{"Check":{"Verb":"set","Check":{'$check'}}}]' &&
-            echo "$id" >>written
-        answer=$(api "https://consul-ui:8501/v1/health/service/tick?passing&peer=$0") &&
-            echo $(date +%s) $(echo "$answer" | grep -o '"ID":"[0-9]*","Service' | tr -cd '0-9\\n') >>seen
-        sleep 1
-    done
-    rm stop
-"""
+# Consul finds a dead connection after 40 s, and pauses for up to 64 s between two attempts.
+_RECONNECT_SECONDS = 200
 
 
 @dataclass(frozen=True)
@@ -85,6 +70,13 @@ class Site:
         self.stack.configure(self.stack.settings | changes)
         self.stack.up()
 
+    def replace_mesh_gateways(self) -> None:
+        """Restart the two mesh gateways, and wait until the old pods have ended."""
+        self.consul.kubectl("rollout", "restart", "deployment/consul-mesh-gateway")
+        self.consul.kubectl("rollout", "status", "deployment/consul-mesh-gateway")
+        selector = "--selector=app.kubernetes.io/name=consul-mesh-gateway"
+        wait_for("end of the old gateways", lambda: len(self.consul.objects("pods", selector)) == 2)
+
 
 class Pair(NamedTuple):
     """`east` accepts, and `west` dials."""
@@ -97,9 +89,23 @@ class Pair(NamedTuple):
         contexts = () if self.east.cluster == self.west.cluster else ("--contexts", "east,west")
         return consul_cluster(self.east.stack, "peer", "east", "west", *contexts, *options, check=check)
 
+    def wait_for_news(self) -> None:
+        """Let the instance of SHARED fail and recover on each side, and wait until the other side has seen both."""
+        for status, count in (("critical", 0), ("passing", 1)):
+            for site in self:
+                site.register(SHARED, status)
+            wait_for(
+                f"{status} instances of the peers",
+                lambda count=count: all(len(site.imported(SHARED)) == count for site in self),
+                _RECONNECT_SECONDS,
+            )
+
 
 def sites(folder: Path, east: LocalKubernetes, west: LocalKubernetes) -> Pair:
-    """Return two stacks with a server and a client each, which export `web` and `tick`. They are not yet updated."""
+    """Return two stacks with a server, a client and a mesh each. They are not yet updated.
+
+    Both export SHARED. `caller` in west may call the stores in east, and does so if it has none of its own.
+    """
     clusters = {"east": east, "west": west}
     made: list[Site] = []
     for name, peer in (("east", "west"), ("west", "east")):
@@ -108,34 +114,24 @@ def sites(folder: Path, east: LocalKubernetes, west: LocalKubernetes) -> Pair:
         network = clusters[peer].fleet.record.network
         addresses = [str(network.machines), str(network.pods), *([LOAD_BALANCERS] if peer == "east" else [])]
         where = {"namespace": peer} if east == west else {"addresses": addresses}
-        settings = {
-            "environment": "development",
+        exports = [SHARED, *STORES.values()] if name == "east" else [SHARED]
+        settings = with_mesh({"environment": "development"}) | {
             "namespace": name,
             "storageNodes": ["node-1"] * 3,
             "serverReplicas": 1,
             "clientReplicas": 1,
             "clientNamespaces": [f"{name}-apps"],
-            "peers": {peer: where | {"exports": ["web", "tick"]}},
+            "meshNamespaces": [f"{name}-apps"],
+            "peers": {peer: where | {"exports": exports}},
         }
-        balanced = {"serverAddresses": SERVER_ADDRESSES} if east != west and name == "east" else {}
-        stack.configure(settings | balanced)
+        if name == "east":
+            settings["intentions"] = {store: ["west/caller"] for store in STORES.values()}
+        else:
+            settings["failover"] = {store: ["east"] for store in STORES.values()}
+        stack.configure(settings)
+        prepare(clusters[name], f"{name}-apps")
         made.append(Site(stack, clusters[name], peer))
     return Pair(*made)
-
-
-def add_meshes(pair: Pair) -> None:
-    """Change the settings: `caller` in west may call the stores in east, and does so if it has none of its own."""
-    for site in pair:
-        meshed = with_mesh(site.stack.settings) | {key: [site.apps.namespace] for key in _NAMESPACES}
-        if site is pair.east:
-            exported = meshed["peers"]["west"] | {"exports": ["web", "tick", *STORES.values()]}
-            meshed |= {"peers": {"west": exported}, "intentions": {store: ["west/caller"] for store in STORES.values()}}
-        else:
-            meshed["failover"] = {store: ["east"] for store in STORES.values()}
-        site.stack.configure(meshed)
-
-
-_NAMESPACES = ("clientNamespaces", "meshNamespaces")
 
 
 def _kubeconfig(folder: Path, clusters: dict[str, LocalKubernetes]) -> Path:
@@ -176,96 +172,12 @@ def pods_unreachable(pair: Pair) -> Generator[None]:
         node.run(f"iptables -t raw -D {rule}".split())
 
 
-def servers_blocked(pair: Pair) -> AbstractContextManager[None]:
-    """Cut the connection of the peering, which west's only server has opened."""
-    return blocked(pair.west.consul, "consul-0", pair.west.cluster, 8503)
-
-
-@contextmanager
-def blocked(namespace: Consul, name: str, cluster: LocalKubernetes, port: int) -> Generator[None]:
-    """Drop the packets of a pod's connections to a port, at its node."""
-    fleet, address = cluster.fleet, namespace.address(name)
-    host = namespace.node(name)
-    (node,) = (fleet.worker(each) for each in fleet.nodes if each.name == host)
-    rules = [f"PREROUTING -p tcp {way} {port} -j DROP" for way in (f"-s {address} --dport", f"-d {address} --sport")]
-    for rule in rules:
-        node.run(f"iptables -t raw -A {rule}".split())
-    try:
-        yield
-    finally:
-        for rule in rules:
-            node.run(f"iptables -t raw -D {rule}".split())
-
-
-@contextmanager
-def clocks(pair: Pair) -> Generator[None]:
-    """Run the pods for `ticking`, each with a token that no rotation replaces."""
-    with ExitStack() as stack:
-        for site in pair:
-            token = site.api("acl/token", "PUT", {"Policies": [{"Name": "global-management"}]})["SecretID"]
-            stack.enter_context(running(site.consul, pod("clock", IDLE, labels=INSIDE)))
-            site.consul.run("clock", "sh", "-c", "cat >/tmp/header", stdin=f"X-Consul-Token: {token}")
-        yield
-
-
-@dataclass
-class Lag:
-    """What one side has reported of the other, in seconds.
-
-    `gap` is the longest time without news. `stale` is how long an instance was reported after its end.
-    """
-
-    gap: int = 0
-    stale: int = 0
-
-
-@contextmanager
-def ticking(pair: Pair, seconds: float = 200) -> Generator[dict[str, Lag]]:
-    """Change an instance on each side every second. Each must have the other's news before and after the block.
-
-    At the end, the result has the lag of each side.
-    """
-
-    def lines(site: Site, file: str) -> list[list[str]]:
-        return [line.split() for line in clock[site.peer].run("clock", "cat", f"/tmp/{file}").split("\n")[:-1]]  # noqa: S108
-
-    def has_news(site: Site, since: int) -> bool:
-        last = lines(site, "seen")[-1:]
-        assert any(len(ids) == 1 and int(ids[0]) > since for _, *ids in last), f"time and instances: {last}"
-        return True
-
-    def wait_for_news() -> None:
-        since = int(clock["east"].run("clock", "date", "+%s"))
-        for site in pair:
-            wait_for(f"news of {site.peer}", lambda site=site: has_news(site, since), seconds)
-
-    clock = {site.peer: Consul(site.cluster.kubeconfig, site.stack.name) for site in pair}
-    lags: dict[str, Lag] = {}
-    for peer, consul in clock.items():
-        consul.run("clock", "sh", "-c", 'sh -c "$0" "$1" >/dev/null 2>&1 &', _TICK, peer)
-    try:
-        wait_for_news()
-        began = int(clock["east"].run("clock", "date", "+%s"))
-        yield lags
-        wait_for_news()
-    finally:
-        for consul in clock.values():
-            consul.run("clock", "sh", "-c", "touch /tmp/stop; while [ -e /tmp/stop ]; do sleep 0.2; done")
-    for site, other in (pair, pair[::-1]):
-        seen = [[*map(int, line)] for line in lines(site, "seen") if int(line[0]) >= began]
-        lags[site.stack.name] = _lag(seen, [int(time) for (time,) in lines(other, "written")], began)
-    print(lags)
-
-
-def _lag(seen: list[list[int]], written: list[int], began: int) -> Lag:
-    lag, newest = Lag(), began
-    starts = {instance: instance for instance in written}
-    for time, *instances in seen:
-        lag.gap = max(lag.gap, time - newest)
-        newest = max([newest, *instances])
-        for instance in instances:
-            # A write that timed out counts from its first report: a frozen leader passes it on when it thaws.
-            start = starts.setdefault(instance, time)
-            if (successor := bisect_right(written, start)) < len(written):
-                lag.stale = max(lag.stale, time - written[successor])
-    return lag
+def kill_leaders(*hit: Site) -> None:
+    """Kill the leader of each site at once, and wait until the sites are healthy again."""
+    leaders = [(site, site.consul.leader(), sum(site.consul.restarts("server").values())) for site in hit]
+    for site, leader, _ in leaders:
+        faults.kill(site.cluster, site.stack.name, leader, "consul")
+    for site, _, before in leaders:
+        consul, settings = site.consul, site.stack.settings
+        wait_for("restart", lambda consul=consul, before=before: sum(consul.restarts("server").values()) > before)
+        consul.wait_healthy(int(settings["serverReplicas"]), int(settings["clientReplicas"]), 180)
