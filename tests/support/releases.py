@@ -8,17 +8,16 @@ from pathlib import Path
 from tests.support.stack import PROJECT_DIR
 from tools.commands import run
 
-# The version from which the journey upgrades: the last release, or a later commit of main.
-LAST_RELEASE = "48fe36ba758dc0c34889cdd51ed8f8faa7db4503"
-
-# A version for each format of the state. The area `upgrades` has those that the journey does not try.
-FORMAT_1 = "3cf81a1a874c7aefca692bb6f727febc2a460d76"
-FORMAT_2 = "5e120b35cac1b7c69c135b68430a2409e4bf716f"
-FORMAT_3 = "6bfc35700f43c4748b9342cebd04e3a1e86839e1"
-FORMAT_4 = "f0fc94dd28b11271fa90601e0314a27da28ee535"
-FORMAT_5 = "48fe36ba758dc0c34889cdd51ed8f8faa7db4503"
-FORMAT_6 = "ed505914d0452bc9b8022423ff402a72cf663783"
-FORMAT_7 = "efb02e046485c5d323ca08dcea226d5315d9b1b4"
+# A version for each format of the state. The last one is the last release, or a later commit of main.
+FORMATS = {
+    1: "3cf81a1a874c7aefca692bb6f727febc2a460d76",
+    2: "5e120b35cac1b7c69c135b68430a2409e4bf716f",
+    3: "6bfc35700f43c4748b9342cebd04e3a1e86839e1",
+    4: "f0fc94dd28b11271fa90601e0314a27da28ee535",
+    5: "48fe36ba758dc0c34889cdd51ed8f8faa7db4503",
+    6: "ed505914d0452bc9b8022423ff402a72cf663783",
+    7: "efb02e046485c5d323ca08dcea226d5315d9b1b4",
+}
 
 _GIT_SECONDS = 120
 
