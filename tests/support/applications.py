@@ -50,17 +50,6 @@ def workload(kind: str, of: dict[str, Any]) -> dict[str, Any]:
     return made | {"apiVersion": "apps/v1", "spec": {"template": template, "selector": selector}}
 
 
-def tried(namespace: Consul, manifest: dict[str, Any], *options: str, name: str = "tried") -> str:
-    """Return what Kubernetes says to an object with this name, which it does not store."""
-    manifest["metadata"] = manifest["metadata"] | {"name": name}
-    options = ("--dry-run=server", "--filename=-", *options)
-    return namespace.kubectl("create", *options, stdin=json.dumps(manifest), check=False)
-
-
-def admitted(namespace: Consul, manifest: dict[str, Any]) -> dict[str, Any]:
-    return json.loads(tried(namespace, manifest, "--output=json"))["spec"]
-
-
 def instances(consul: Consul, service: str, query: str = "passing") -> list[dict[str, Any]]:
     """Return the answer of /v1/health/service."""
     return consul.api(f"health/service/{service}?{query}")

@@ -198,7 +198,7 @@ def _declared(settings: str, state: str, name: str) -> Recorder:
     asyncio.set_event_loop(loop)
     recorder = Recorder(json.loads(state))
     pulumi.runtime.set_mocks(recorder, "consul-cluster", "unit", preview=False, monitor=Monitor(recorder))
-    # The SDK's mocks do not support resource hooks and transforms; tests/preview has the real ones.
+    # The SDK's mocks do not support resource hooks and transforms; tests/gate/contracts has the real ones.
     pulumi.runtime.settings.SETTINGS.callbacks = NoCallbacks()
 
     @pulumi.runtime.test

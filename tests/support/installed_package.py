@@ -44,17 +44,6 @@ def install(requirement: str | Path, virtualenv: Path) -> None:
     _pip("--python", virtualenv / "bin" / "python", "install", "--no-deps", "--ignore-installed", requirement)
 
 
-def install_with_dependencies(requirement: str | Path, virtualenv: Path) -> None:
-    """Create a virtual environment, and install the package there with its dependencies, which takes half a minute.
-
-    They have the versions of this checkout, because pip has those in its cache.
-    """
-    constraints = _create(virtualenv) / "constraints.txt"
-    pinned = re.findall(r"^\S+==\S+", (PROJECT_DIR / "requirements.txt").read_text(), re.MULTILINE)
-    constraints.write_text("\n".join(pinned))
-    _pip("--python", virtualenv / "bin" / "python", "install", "--constraint", constraints, requirement)
-
-
 def _create(virtualenv: Path) -> Path:
     """Create a virtual environment, and return its site-packages."""
     subprocess.run([sys.executable, "-m", "venv", "--without-pip", virtualenv], check=True)

@@ -9,7 +9,7 @@ import subprocess
 import time
 from collections.abc import Sequence
 from contextlib import ExitStack
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from functools import partial
 from http.client import HTTPException, HTTPSConnection
 from itertools import pairwise
@@ -149,10 +149,6 @@ class Load:
     def trust(self, ca: str) -> None:
         """Trust another CA too, whose certificate is given as PEM, in new connections."""
         self._trust.load_verify_locations(cadata=ca)
-
-    def authenticate(self, token: str) -> None:
-        """Use another token, with the same rights, from the next call on."""
-        self._consul = replace(self._consul, token=token)
 
     def longest_gap(self) -> float:
         """Return the longest gap of any one client, in seconds. Call it after the block."""

@@ -68,14 +68,3 @@ def check_way_back(stack: Stack, consul: Consul) -> str:
     assert max(missing) == 1, "more than one server was gone at a time"
     assert {agent for agent, uid in consul.uids().items() if uid != before[agent]} == {"consul-2"}
     return printed
-
-
-@contextmanager
-def dead_nodes(cluster: LocalKubernetes, *names: str) -> Generator[None]:
-    """Let Kubernetes have nodes without a machine. A preview accepts them, and no pod can run there."""
-    metadata = [{"name": name, "labels": {"kubernetes.io/hostname": name}} for name in names]
-    cluster.kubectl.apply([{"apiVersion": "v1", "kind": "Node", "metadata": each} for each in metadata])
-    try:
-        yield
-    finally:
-        cluster.kubectl.run("delete", "nodes", *names)

@@ -157,13 +157,6 @@ def one_of(mesh: Consul, name: str) -> dict[str, Any]:
     return mesh.objects("pods", f"--selector=app={name}")[0]
 
 
-def key_of_store(mesh: Consul) -> str:
-    """Return the ID of the key that the Envoy of `store` presents. The call then fails: curl has no certificate."""
-    url = f"https://{one_of(mesh, 'store')['status']['podIP']}:20000"
-    printed = mesh.run("caller", *CURL, "--insecure", "--write-out", "%{certs}", url, check=False)
-    return re.findall("Subject Key Identifier:(.+)", printed)[0]
-
-
 def call(mesh: Consul, caller: str, url: str) -> str:
     return mesh.run(caller, *CURL, url, check=False)
 

@@ -1,14 +1,11 @@
 """Changes of a cluster during which no call through an Envoy may fail."""
 
-import json
 import re
-from collections.abc import Callable
 from ipaddress import IPv4Address
 
 from consul_cluster.consul.agent_config import GRPC_TLS_PORT
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
-from tests.support.operations import consul_cluster, rotate
 
 
 def each_killed_as_leader(scene: Scene) -> None:
@@ -35,21 +32,3 @@ def make_leader(consul: Consul, server: str) -> None:
     if not own["Leader"]:
         consul.consul("operator", "raft", "transfer-leader", f"-id={own['ID']}")
         consul.wait_healthy()
-
-
-def rotated(key: str) -> Callable[[Scene], None]:
-    def cause(scene: Scene) -> None:
-        consul_cluster(scene.stack, *rotate(scene.stack, key))
-        scene.stack.read_settings()
-
-    return cause
-
-
-def mesh_ca_rotated(scene: Scene) -> None:
-    """Give Consul's own CA another key, which signs the certificates of the next pods."""
-    roots = ("consul-0", "curl", "--silent", "--fail", "127.0.0.1:8500/v1/connect/ca/roots")
-    old = json.loads(scene.consul.run(*roots))["ActiveRootID"]
-    config = json.loads(scene.consul.consul("connect", "ca", "get-config"))
-    config["Config"] |= {"PrivateKeyType": "ec", "PrivateKeyBits": 384}
-    scene.consul.consul("connect", "ca", "set-config", "-config-file=/dev/stdin", stdin=json.dumps(config))
-    wait_for("another root", lambda: json.loads(scene.consul.run(*roots))["ActiveRootID"] != old)

@@ -22,7 +22,6 @@ FLAGS = {
     "--refresh=false": ["--refresh=false"],
 }
 PLAN, AUTOMATION = "a saved plan", "the Automation API"
-WAYS = [*FLAGS, PLAN, AUTOMATION]
 
 # The stack's program. With $ROLLOUT_LIMIT, Pulumi gives up on the agents earlier than after 10 minutes or more.
 PROGRAM = f"""

@@ -14,6 +14,7 @@ from tools.bench import (
     capacity,
     everyday,
     fault_gaps,
+    gateway_connections,
     large_mesh,
     make_up,
     previews,
@@ -36,6 +37,7 @@ class Part(StrEnum):
     EVERYDAY = "everyday"
     FAULTS = "faults"
     MESH = "mesh"
+    GATEWAYS = "gateways"
     SERVICES = "services"
     READINESS = "readiness"
     PODS = "pods"
@@ -48,6 +50,7 @@ _ON_A_CLUSTER = {
     Part.EVERYDAY: everyday.measure,
     Part.FAULTS: fault_gaps.measure,
     Part.MESH: sidecars.measure,
+    Part.GATEWAYS: gateway_connections.measure,
     Part.SERVICES: synced_services.measure,
     Part.READINESS: synced_pods.measure,
     Part.PODS: capacity.real_pods,

@@ -99,7 +99,7 @@ def test_in_the_mesh_a_check_replaces_the_readiness(mesh, consul):
 
 
 def test_the_instance_of_a_dead_pod_becomes_critical(cluster, mesh, consul):
-    """tests/gate/pods/test_syncs.py shows that the instance is deleted later."""
+    """tests/full/offline/test_syncs.py shows that the instance is deleted later."""
     assert healthy_proxies(consul, "queue") == ["queue-0", "queue-1"]
     faults.freeze(cluster, mesh.namespace, "queue-1", "consul-register")
     mesh.kubectl("delete", "statefulset", "queue", "--cascade=orphan")

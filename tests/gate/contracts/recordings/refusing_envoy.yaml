@@ -1,4 +1,4 @@
-# Not a recording: an Envoy refuses a listener after 10 minutes. tests/full/mesh/test_mesh.py checks the metric's name.
+# Not a recording: an Envoy refuses a listener after 10 minutes. tests/full/mesh checks the metric's name.
 interval: 1m
 input_series:
   - series: envoy_listener_manager_lds_update_rejected{namespace="shop", pod="db-1"}

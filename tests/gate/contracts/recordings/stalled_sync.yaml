@@ -1,5 +1,5 @@
 # Not a recording: one pod of the sync is stuck from minute 5 on, and the other from minute 20 to 30. Both are gone from
-# minute 40 to 50, and then come back without a good round. tests/full/mesh/test_syncs.py checks the metric's name and labels.
+# minute 40 to 50, and then come back without a good round. tests/full/mesh checks the metric's name and labels.
 interval: 1m
 input_series:
   - series: consul_sync_last_good_round_age_seconds{namespace="east", pod="a", sync="consul-sync", task="Instances"}

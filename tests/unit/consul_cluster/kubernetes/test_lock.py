@@ -1,4 +1,4 @@
-"""The lock's place among the resources, and what an update says without one. tests/e2e has what Kubernetes denies."""
+"""The lock's place among the resources, and what an update says without one. tests/full has what Kubernetes denies."""
 
 import pytest
 

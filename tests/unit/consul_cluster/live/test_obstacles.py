@@ -1,4 +1,4 @@
-"""What keeps a server's new pod from starting. tests/e2e/others has a real Kubernetes."""
+"""What keeps a server's new pod from starting. tests/full/updates has a real Kubernetes."""
 
 import json
 

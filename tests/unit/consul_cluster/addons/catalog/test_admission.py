@@ -1,4 +1,4 @@
-"""The expressions of the admission policies stay readable. tests/e2e/journey tests what they do."""
+"""The expressions of the admission policies stay readable. tests/gate/admission tests what they do."""
 
 import re
 from collections.abc import Iterator

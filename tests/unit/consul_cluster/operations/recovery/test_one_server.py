@@ -1,4 +1,4 @@
-"""When a server's data may be replaced. tests/e2e/others replaces real data."""
+"""When a server's data may be replaced. tests/full/updates replaces real data."""
 
 from hypothesis import given, settings
 from hypothesis import strategies as st

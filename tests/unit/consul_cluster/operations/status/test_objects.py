@@ -1,4 +1,4 @@
-"""What the status says about the stack's objects. tests/e2e/others changes real ones."""
+"""What the status says about the stack's objects. tests/full/updates changes real ones."""
 
 import json
 
