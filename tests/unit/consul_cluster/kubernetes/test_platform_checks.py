@@ -1,4 +1,4 @@
-"""The choice of the volumes, and the comparison of the settings with a cluster. tests/release/platforms has real ones."""
+"""The choice of the volumes, and the checks of a cluster. The scenario `platforms` has real ones."""
 
 from unittest.mock import Mock
 
