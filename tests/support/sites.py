@@ -6,20 +6,17 @@ from tests.support.applications import application
 from tests.support.operations import consul_cluster
 from tests.support.stack import Stack
 
-# While the first file exists, /ready fails. With the second, it fails once.
-UNREADY, BLIP = "/tmp/unready", "/tmp/blip"  # noqa: S108 - in the pod
+# While this file exists, /ready fails.
+UNREADY = "/tmp/unready"  # noqa: S108 - in the pod
 
 _ANSWER = rf"""
 read -r _ path _ || exit
 status="200 OK" host=
 while read -r key value && [ ${{#key}} -gt 1 ]; do case $key in [Hh]ost:) host=$value ;; esac; done
 case $path in
-/ready) if [ -e {UNREADY} ] || rm {BLIP} 2>/dev/null; then status="503 Busy"; fi ;;
+/ready) if [ -e {UNREADY} ]; then status="503 Busy"; fi ;;
 /host) case $host in shop.test*) ;; *) status="400 Unknown Host" ;; esac ;;
 /wait/*) sleep ${{path##*/}} ;;
-/stream) printf 'HTTP/1.1 200 OK\r\nConnection: close\r\n\r\nfirst\n'; sleep 17; echo last; exit ;;
-/socket) printf 'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n'
-    sleep 1; exit ;;
 esac
 printf "HTTP/1.1 $status\r\nConnection: close\r\n\r\n$HOSTNAME\n"
 """

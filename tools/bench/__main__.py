@@ -37,7 +37,7 @@ class Part(StrEnum):
     EVERYDAY = "everyday"
     FAULTS = "faults"
     MESH = "mesh"
-    GATEWAYS = "gateways"
+    CONNECTIONS = "connections"
     SERVICES = "services"
     READINESS = "readiness"
     PODS = "pods"
@@ -50,7 +50,7 @@ _ON_A_CLUSTER = {
     Part.EVERYDAY: everyday.measure,
     Part.FAULTS: fault_gaps.measure,
     Part.MESH: sidecars.measure,
-    Part.GATEWAYS: gateway_connections.measure,
+    Part.CONNECTIONS: gateway_connections.measure,
     Part.SERVICES: synced_services.measure,
     Part.READINESS: synced_pods.measure,
     Part.PODS: capacity.real_pods,
