@@ -154,6 +154,20 @@ def test_one_plan_leads_from_any_catalog_to_any_other_and_no_instance_lacks_its_
 
 
 @SEEDED
+@given(INSTANCES, INSTANCES)
+def test_no_transaction_gives_an_id_of_the_catalog_another_name(first, second):
+    names = {instance.id: instance.service for instance in first}
+    for operations in transactions(steps("node", second, having(first), OWNERS)):
+        changes = [(each["Service"]["Verb"], each["Service"]["Service"]) for each in operations if "Service" in each]
+        assert all(names.get(service["ID"], service["Service"]) == service["Service"] for _, service in changes)
+        for verb, service in changes:
+            names.pop(service["ID"], None)
+            if verb == "set":
+                names[service["ID"]] = service["Service"]
+    assert names == {instance.id: instance.service for instance in second}
+
+
+@SEEDED
 @given(st.integers(0, 200), st.sampled_from([1, 4000, 40_000]))
 def test_transactions_fit_consuls_limits(count, size):
     plan = [[{"step": number, "data": "x" * size}, {"step": number}] for number in range(count)]

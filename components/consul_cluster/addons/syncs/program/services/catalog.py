@@ -15,7 +15,7 @@ EXTERNAL = Name("", "")
 """The key of all entries that belong to no Service: those of external services, and those of somebody else."""
 
 Step = list[Json]
-"""Operations that must be in one transaction."""
+"""Operations that must be in one transaction. An empty step ends the transaction."""
 
 _ID = re.compile(r"([-a-z0-9]{1,63})\.([-a-z0-9]{1,63})\.")
 
@@ -66,10 +66,16 @@ def steps(node: str, wanted: Sequence[Instance] | Problem, live: Entries, owners
         own = live.instances.values()
         wanted = [each for each in own if may_use(each.meta.get(NAMESPACE_META, ""), each.service, owners)]
     gone = live.instances.keys() - {each.id for each in wanted}
+    names = {instance.id: instance.service for instance in wanted}
+    renamed = [old for old in live.instances.values() if names.get(old.id, old.service) != old.service]
+    staying = {old.id: old for old in live.instances.values() if names.get(old.id) == old.service}
     return [
-        *filter(None, (_update(node, each, live.instances.get(each.id)) for each in wanted)),
         # A check of somebody else could make all instances unhealthy.
         *([_delete_check(node, check)] for check in sorted(live.other_checks)),
+        # Consul 2 refuses another name for an ID that the catalog has when the transaction begins.
+        *([_delete_instance(node, old)] for old in renamed),
+        *([Step()] if renamed else []),
+        *filter(None, (_update(node, each, staying.get(each.id)) for each in wanted)),
         *([_delete_instance(node, live.instances[each])] for each in sorted(gone)),
     ]
 
@@ -89,7 +95,7 @@ def transactions(all_steps: Iterable[Step]) -> Iterator[list[Json]]:
     operations, count, size = list[Json](), 0, 0
     for step in all_steps:
         step_bytes = len(encoded(step))
-        if count == _MOST_STEPS or (count and size + step_bytes > _MOST_BYTES):
+        if operations and (not step or count >= _MOST_STEPS or size + step_bytes > _MOST_BYTES):
             yield operations
             operations, count, size = [], 0, 0
         operations, count, size = [*operations, *step], count + 1, size + step_bytes
