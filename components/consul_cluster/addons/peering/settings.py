@@ -10,6 +10,7 @@ from consul_cluster.addons.config_entries.settings import EntrySettings, Service
 from consul_cluster.addons.mesh.settings import MeshSettings
 from consul_cluster.addons.monitoring.settings import MonitoringSettings
 from consul_cluster.basics.identity import AGENT
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings.network_settings import AddressRanges
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
 from consul_cluster.settings.setting import Change, Setting
@@ -22,6 +23,9 @@ _MOST_PEERS = 100
 
 # The watch looks every 5 s.
 _LEAST_SILENCE_SECONDS = 10
+
+# From this version on, nothing may change what a peer has exported: https://github.com/hashicorp/consul/pull/24185
+_PROTECTS_IMPORTS = (2, 1)
 
 _NOT_FROM_PEERS = only(
     lambda name: name != AGENT and not name.endswith("-sidecar-proxy"),
@@ -81,7 +85,7 @@ class PeerSettings(MonitoringSettings, EntrySettings, MeshSettings):
         Setting(
             purpose="After how many seconds without a connection to a peer its instances count as unhealthy here. "
             "With 0, they keep their last status",
-            allowed=f"0, or {_LEAST_SILENCE_SECONDS} to 86400",
+            allowed=f"0, or {_LEAST_SILENCE_SECONDS} to 86400 if the tag of image has a version before 2.1",
             change=Change("in place, restarts no agent"),
             secret=False,
         ),
@@ -121,6 +125,12 @@ class PeerSettings(MonitoringSettings, EntrySettings, MeshSettings):
         if self.peers and not self.acl_enabled:
             reason = "without ACLs, a peer could read and change everything here: set aclEnabled to true"
             yield Conflict(["peers"], reason, value=NOT_SHOWN)
+        if self.peers and self.peer_silence_seconds and not () < tag_version(self.image) < _PROTECTS_IMPORTS:
+            reason = (
+                "from version 2.1 on, Consul lets nobody change the instances of a peer. Remove peerSilenceSeconds, or "
+                "set image to a tag with an older version, such as hashicorp/consul:1.22.7"
+            )
+            yield Conflict(["peer_silence_seconds"], reason)
         for stanza in ("connect", "peering") if self.peers else ():
             if self.switches_off(stanza):
                 reason = f"serverConfig switches {stanza} off, which peers need: remove {stanza}.enabled there"
