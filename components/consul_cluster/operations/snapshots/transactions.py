@@ -4,19 +4,24 @@
 """
 
 import json
+import re
 from base64 import b64decode
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
-from urllib.parse import quote
+from urllib.parse import quote, unquote
 
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.snapshots.save import save
 from consul_cluster.operations.terminal import OperationError
 
 # Consul 1.22 accepts 128, and older versions 64.
 _MOST_OPERATIONS = 64
+
+# From this version on, a transaction checks the names of keys: https://github.com/hashicorp/consul/pull/23185
+_CHECKS_NAMES = (1, 22, 8)
 
 # How many requests there are for each line that shows the progress.
 _REQUESTS_PER_LINE = 10
@@ -41,6 +46,7 @@ class Limits:
 
     value: int
     transaction: int
+    checks_names: bool = False
 
 
 @dataclass(frozen=True)
@@ -55,8 +61,9 @@ class Request:
 def limits_of(server: Server) -> Limits:
     """Return the limits in the server's configuration."""
     config = server.call("agent/self")["DebugConfig"]
+    checks_names = tag_version(f"consul:{config['Version']}") >= _CHECKS_NAMES
     # Consul takes the larger limit for transactions (convertOps in its agent/txn_endpoint.go).
-    return Limits(config["KVMaxValueSize"], max(config["KVMaxValueSize"], config["TxnMaxReqLen"]))
+    return Limits(config["KVMaxValueSize"], max(config["KVMaxValueSize"], config["TxnMaxReqLen"]), checks_names)
 
 
 def requests(entries: Sequence[Mapping[str, Any]], limits: Limits) -> Iterator[Request]:
@@ -71,6 +78,8 @@ def requests(entries: Sequence[Mapping[str, Any]], limits: Limits) -> Iterator[R
         needed = len(_transaction([operation]))
         if "\ufffd" in key:
             raise OperationError(f"The name of the key {key!a} is not valid UTF-8. {_REMEDY}")
+        if limits.checks_names and _is_invalid(key):
+            raise OperationError(f"This version of Consul refuses to write a key with the name {key!a}. {_REMEDY}")
         if len(value) > limits.value or (needed > limits.transaction and not fits_url(key)):
             raise OperationError(
                 f"The servers refuse the value of the key {key!a}, which has {len(value)} bytes. {_REMEDY}, or raise "
@@ -85,6 +94,13 @@ def requests(entries: Sequence[Mapping[str, Any]], limits: Limits) -> Iterator[R
         batch.append(operation)
     if batch:
         yield Request("txn", _transaction(batch), len(batch))
+
+
+def _is_invalid(key: str) -> bool:
+    """Return whether a transaction refuses a name (validateKVKey in Consul's agent/kvs_endpoint.go)."""
+    decoded = key if re.search("%(?![0-9a-fA-F]{2})", key) else unquote(key)
+    hides_refused_text = decoded != key and (".." in decoded or " " in decoded)
+    return key.startswith("/") or key != key.strip(" ") or ".." in key.split("/") or hides_refused_text
 
 
 def _transaction(operations: Sequence[bytes]) -> bytes:
