@@ -30,9 +30,8 @@ SERVER_TLS_PORTS = (*CLIENT_TLS_PORTS, SERVER_RPC_PORT)
 # 100, could be too few if several clients share an address.
 MAX_CONNECTIONS = 200
 
-# The first versions that know a key. An unknown key stops an agent.
+# The first version that knows the key. An unknown key stops an agent.
 _LIMITS_GRPC_CONNECTIONS = (2, 0, 3)
-_LIMITS_BODIES = (2, 1)
 
 # From 2.0.4 on, a server also closes an RPC stream that is idle for so long, and the next call of its client fails:
 # https://github.com/hashicorp/consul/issues/23923
@@ -194,8 +193,6 @@ def default_config(settings: CoreSettings) -> dict[str, Any]:
     protocols = ["http", "rpc", *(["grpc"] if tag_version(settings.image) >= _LIMITS_GRPC_CONNECTIONS else [])]
     limits: dict[str, Any] = {f"{protocol}_max_conns_per_client": MAX_CONNECTIONS for protocol in protocols}
     limits["rpc_handshake_timeout"] = f"{_RPC_HANDSHAKE_SECONDS}s"
-    if (sizes := size_limits(settings)) and tag_version(settings.image) >= _LIMITS_BODIES:
-        limits["http_max_request_body_size"] = max(sizes.values())
     if not settings.stable_clients:
         return {"limits": limits}
     # A client has time to restart before it is found dead. Gossip then needs as long to find a dead server, so calls to

@@ -105,11 +105,11 @@ def _warnings(settings: Settings, update: Update) -> Iterator[str]:
     if settings.allow_degraded:
         yield "allowDegraded is true: the update does not check Vault, and does not change the CA of the mesh"
     elif settings.peers and update.healthy and update.last.values.get(_ROOT, "") != _root(settings):
-        # A leader keeps the roots with which it began to dial (establishStream in agent/consul/leader_peering.go).
+        # The version of the peer counts, and is not known here: https://github.com/hashicorp/consul/pull/24163
         peers = ", ".join(settings.peers)
         yield (
-            f"The CA of the mesh changes. After this update, restart the leader of each peer ({peers}). "
-            "Otherwise a peer that dials this cluster loses its connection at the next election here"
+            f"The CA of the mesh changes. After this update, restart the leader of each peer ({peers}) that runs a "
+            "Consul before 2.1.1. Otherwise a peer that dials this cluster loses its connection at the next election here"
         )
 
 
@@ -150,8 +150,10 @@ def _judge_removal(settings: Settings, update: Update, answers: Sequence[bool | 
 
 
 def _expiry_alert(naming: Naming, settings: Settings) -> dict[str, Any]:
-    # Envoy has the same metric for CAs, and for the certificates that users give to gateways.
-    labels = f'envoy_tls_certificate=~"unnamed_cert_.*", namespace=~"{"|".join(settings.envoy_namespaces)}"'
+    # Envoy has the same metric for CAs, and for the certificates that users give to gateways. From Consul 2.1 on, a
+    # proxy's certificate has a name (agent/xds/secrets.go).
+    names, namespaces = "unnamed_cert_.*|.*connect-leaf", "|".join(settings.envoy_namespaces)
+    labels = f'envoy_tls_certificate=~"{names}", namespace=~"{namespaces}"'
     end = f"min(envoy_listener_ssl_certificate_expiration_unix_time_seconds{{{labels}}})"
     return alert_rule(
         naming,

@@ -18,7 +18,7 @@ from consul_cluster.settings.written_forms import as_pem, without_slash
 _REQUIRED = ("address", "role", "root_pki_path", "intermediate_pki_path")
 
 _NAME = r"\w[\w.-]*"
-_URL_ALLOWED = "a URL without a path, such as https://vault.vault.svc:8200"
+_URL_ALLOWED = "a URL without a path, such as https://vault-active.vault.svc:8200"
 
 
 def _certificates(text: str) -> str:

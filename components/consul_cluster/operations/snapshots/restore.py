@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from consul_cluster.basics.identity import AGENT, CLIENT, selector
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.basics.polling import poll
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import RESTART, Server
@@ -21,6 +22,9 @@ trap 'rm "$file"' EXIT
 cat >"$file"
 consul snapshot restore "$file"
 """
+
+# https://github.com/hashicorp/consul/pull/24139
+_WITHOUT_DEADLOCK = (2, 1, 1)
 
 # 28 is curl's exit code for a time-out.
 _HANGS = 'curl --silent --max-time 20 --output /dev/null "$1" || [ $? != 28 ] || echo hangs'
@@ -64,6 +68,8 @@ def restore(
 
 def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:
     """Yield a message for each server that the restore has deadlocked (agents/README.md, Deadlocks in Consul)."""
+    if tag_version(cluster.record.get("image", "")) >= _WITHOUT_DEADLOCK:
+        return
     for pod in server.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
         # A server that does not run gets the data when it starts.
         with suppress(OperationError):

@@ -25,14 +25,16 @@ call_vault() {
         curl --silent --show-error --fail-with-body --location --noproxy '*' --max-time 10 --header @- "$@" 2>&1; } 3<&0
 }
 
-# `give_up ANSWER LINE…`: refuse with these lines if Vault has refused a request. Other errors may pass.
+# `give_up ANSWER LINE…`: refuse with these lines if Vault has refused a request. Other errors may pass, and so may the
+# status 412 of a standby that lags, and 429 of a rate limit.
 give_up() {
     local answer="$1"
     shift
     case $answer in
+        *"error: 412"* | *"error: 429"*) ;;
         '' | *"error: 4"*) refuse "$@" ;;
-        *) fail "A request to Vault at $address has failed: $(one_line "$(echo "$answer" | grep -e '^curl' -e '"errors"')")" ;;
     esac
+    fail "A request to Vault at $address has failed: $(one_line "$(echo "$answer" | grep -e '^curl' -e '"errors"')")"
 }
 
 require_unsealed() {
