@@ -83,7 +83,7 @@ def _declare(plan: Plan, add_ons: AddOns, failure: Failure, steps: Steps) -> Par
     prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
     agents = phases.run_agents(base, checked, prepared, steps)
     healthy = phases.check_health(base, agents, steps)
-    parts = phases.open_up(base, agents, healthy, steps)
+    parts = phases.open_up(plan, base, agents, healthy, steps)
     add_ons.create(phases.healthy_core(base, agents, healthy, steps))
     phases.protect(plan, base, healthy, steps)
     return parts

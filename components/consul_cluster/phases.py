@@ -44,7 +44,7 @@ from consul_cluster.network.policies import create_network_policies
 from consul_cluster.network.services import Services, create_services
 from consul_cluster.network.ui_access import announce_ui
 from consul_cluster.network.ui_ingress import create_ui_ingress
-from consul_cluster.network.ui_route import create_ui_route
+from consul_cluster.network.ui_route import create_gke_health_check, create_ui_route
 from consul_cluster.outputs import Parts
 from consul_cluster.storage import Storage, create_storage
 from consul_cluster.trust.authority import AgentCertificates, Authority
@@ -228,11 +228,13 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
     return healthy
 
 
-def open_up(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
+def open_up(plan: Plan, base: Foundation, agents: Agents, healthy: pulumi.Stash, steps: Steps) -> Parts:
     """Create the web UI's Ingress or route, and the CronJob that logs out dead pods. Return what the outputs need."""
     cluster, authority, acl = base.cluster, base.authority, base.acl
     ingress = create_ui_ingress(cluster, authority, agents.servers, base.opts)
     route, host = create_ui_route(cluster, authority, base.opts), cluster.settings.ingress_host
+    if route and plan.on_gke:
+        create_gke_health_check(cluster, base.opts)
     announce_ui(cluster, authority.chains, [healthy, *ingress, *route], base.opts)
     create_logout(cluster, agents.files, acl, steps.next())
     return Parts(

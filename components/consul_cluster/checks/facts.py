@@ -22,7 +22,16 @@ from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
 from consul_cluster.kubernetes.lock import LOCK_TYPE, lock_obstacle
-from consul_cluster.kubernetes.platform import Api, Classes, Node, Platform, classes_in, needed_apis, nodes_in
+from consul_cluster.kubernetes.platform import (
+    GKE_HEALTH_CHECKS,
+    Api,
+    Classes,
+    Node,
+    Platform,
+    classes_in,
+    needed_apis,
+    nodes_in,
+)
 from consul_cluster.live.findings import by_name
 from consul_cluster.live.obstacles import read_members, read_volumes
 from consul_cluster.settings import CoreSettings
@@ -78,6 +87,7 @@ def observe(
         Question("StorageClasses", _storage_classes, (settings.storage_class,)) if needs_class else None,
         Question("IngressClasses", _ingress_classes) if settings.has_ingress else None,
         Question("APIs", _missing_apis, (apis,)) if apis else None,
+        Question("GKE's health checks", _serves, (GKE_HEALTH_CHECKS,)) if settings.ui_gateway else None,
     )
     of_add_ons = (question for inquiry in added.inquiries for question in inquiry.questions)
     own = Question("the cluster's volumes and addresses", _objects, (naming,)) if update.healthy else None

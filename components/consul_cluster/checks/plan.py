@@ -22,6 +22,7 @@ from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.lock import LOCK_TYPE, NEW_LOCK, unlocked
+from consul_cluster.kubernetes.platform import GKE_HEALTH_CHECKS
 from consul_cluster.kubernetes.platform_checks import platform_problems, platform_warnings, without_local_ingress
 from consul_cluster.kubernetes.storage_choice import described_storage, with_storage
 from consul_cluster.live.accessors import known_accessors
@@ -51,6 +52,8 @@ class Plan:
     """Whether the component depends on other resources, which may change Kubernetes before it."""
     locks: bool
     """Whether the update locks the cluster."""
+    on_gke: bool
+    """Whether the web UI's route needs a health check for GKE's load balancer."""
     warnings: Sequence[str]
     notes: Sequence[str]
 
@@ -94,8 +97,9 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     # The servers and tokens of an earlier attempt do not last.
     outputs = {} if update.starts_over else last_outputs(facts.state, naming.name)
     accessors = known_accessors(naming, update.last.accessors, facts.objects)
+    on_gke = platform.has_gke_health_checks is True or GKE_HEALTH_CHECKS.resource_type in update.types
     return Plan(
-        naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, warnings, notes
+        naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, on_gke, warnings, notes
     )
 
 

@@ -81,6 +81,7 @@ _CERTIFICATES = Api("cert-manager.io/v1", "Certificate", "ca_issuers", "Install 
 _INSTALL = "Install the Gateway API 1.4 or later: docs/how-to/own-cluster.md, Reach the web UI"
 ROUTES = Api("gateway.networking.k8s.io/v1", "HTTPRoute", "ui_gateway", _INSTALL)
 BACKEND_TLS = ROUTES._replace(kind="BackendTLSPolicy")
+GKE_HEALTH_CHECKS = Api("networking.gke.io/v1", "HealthCheckPolicy", "ui_gateway", "")
 
 
 @dataclass(frozen=True)
@@ -92,6 +93,7 @@ class Platform:
     ingress_classes: Classes | KubectlError | None = None
     missing_apis: Mapping[Api, str] | KubectlError | None = None
     """The needed APIs that are missing, each with the version of Kubernetes."""
+    has_gke_health_checks: bool | KubectlError | None = None
 
 
 def needed_apis(settings: CoreSettings) -> Iterator[Api]:

@@ -51,6 +51,11 @@ def way_to_ui(naming: Naming, settings: CoreSettings, obstacle: str, context: st
     if obstacle and settings.ui_gateway:
         describe = f"{kubectl} describe httproute,backendtlspolicy {naming.ui_service}"
         lines.append(f"This command shows whether the Gateway has accepted the route: {describe}")
+    if obstacle and settings.ingress_namespace and not settings.ingress_is_local:
+        lines.append(
+            f"Only pods in the namespace {settings.ingress_namespace} may connect to the servers. If the {entrance} "
+            "has no such pods, as on GKE or with Cilium, remove ingressNamespace"
+        )
     if settings.exposes_ui_service:
         lines.append(
             f"The web UI has a {settings.ui_service_type} for HTTPS. This command shows its address and port: "

@@ -7,7 +7,7 @@ from consul_cluster.basics.identity import SERVER
 from consul_cluster.consul.agent_config import HTTPS_PORT
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.immutable import create_config_map
-from consul_cluster.kubernetes.platform import BACKEND_TLS, ROUTES
+from consul_cluster.kubernetes.platform import BACKEND_TLS, GKE_HEALTH_CHECKS, ROUTES
 from consul_cluster.trust.authority import Authority
 
 
@@ -46,3 +46,15 @@ def create_ui_route(cluster: Cluster, authority: Authority, opts: pulumi.Resourc
             name, api_version=ROUTES.group_version, kind=ROUTES.kind, metadata=metadata, spec=spec, opts=after
         )
     ]
+
+
+def create_gke_health_check(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
+    """Give GKE's load balancer a path that answers with the status 200. By default it checks `/`, which redirects.
+
+    https://cloud.google.com/kubernetes-engine/docs/how-to/configure-gateway-resources#configure_health_check
+    """
+    name, api = cluster.naming.ui_service, GKE_HEALTH_CHECKS
+    check = {"type": "HTTPS", "httpsHealthCheck": {"port": HTTPS_PORT, "requestPath": "/v1/status/leader"}}
+    spec = {"targetRef": {"group": "", "kind": "Service", "name": name}, "default": {"config": check}}
+    metadata = cluster.metadata(name, SERVER)
+    CustomResource(name, api_version=api.group_version, kind=api.kind, metadata=metadata, spec=spec, opts=opts)
