@@ -178,7 +178,7 @@ devcluster: $(INSTALLED_FOR_TOOLS)
 .PHONY: started
 started: $(INSTALLED_FOR_TOOLS)
 	@$(VENV)/python $(MODULE) tools.devcluster.cli up --image "$$($(TOOLCHAIN) consul-image)" \
-		--image "$$($(TOOLCHAIN) python-image)"
+		$(if $(CONSUL_BINARY),--image "$$($(TOOLCHAIN) consul-image --examples)") --image "$$($(TOOLCHAIN) python-image)"
 
 .PHONY: current
 current: $(INSTALLED_FOR_TOOLS)

@@ -41,7 +41,7 @@ config:
   image:
     type: string
     description: The Consul image
-    default: hashicorp/consul:1.22.7
+    default: ''
   serverReplicas:
     description: The number of servers
     default: 3
@@ -326,7 +326,7 @@ config:
   envoyImage:
     type: string
     description: The image of the Envoy in the pods of the mesh
-    default: envoyproxy/envoy:v1.39.3
+    default: ''
   envoyResources:
     description: Envoy's resource requests and limits, which replace the default as a whole. Envoy has a worker thread for each core of the limit, or two without one
     default:

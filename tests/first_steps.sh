@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The manual's first steps on the stack $1, whose settings it changes: a write, a rolling update, and a call through the mesh.
-# With an image of Consul as $2, also an upgrade to it.
+# If the stack sets an image of Consul, also an upgrade to the default.
 # The workflow Tests runs it on kind, after `make up` and in the shell of `make env`.
 set -euxo pipefail
 
@@ -31,8 +31,8 @@ pulumi up --stack "$stack" --yes
 kubectl -n shop apply -f examples/mesh/shop.yaml
 kubectl -n shop rollout status deployments --timeout=5m
 check_mesh
-if [ "${2-}" ]; then
-    pulumi config set image "$2" --stack "$stack"
+if grep -q ":image:" "Pulumi.$stack.yaml"; then
+    pulumi config rm image --stack "$stack"
     pulumi up --stack "$stack" --yes
     [ "$(consul kv get "$token" hello)" = world ]
     kubectl -n shop rollout restart deployments

@@ -49,7 +49,7 @@ def config_block(entries: Iterable[Entry]) -> str:
             **({"type": "string"} if is_string else {}),
             "description": entry.setting.purpose,
             # Without a default, the engine would demand the key under the project's name, also in a renamed project.
-            "default": "" if entry.required else entry.default_value(),
+            "default": "" if entry.blank_if_unset else entry.default_value(),
         }
     return (
         f"# Do not edit: `{COMMAND}` writes this block from the settings; docs/reference/settings.md says more.\n"

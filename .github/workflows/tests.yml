@@ -56,7 +56,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        upgrade: ["", "hashicorp/consul:2.1.1"]
+        first: ["", "hashicorp/consul:1.22.7"]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
@@ -73,11 +73,15 @@ jobs:
       - run: |
           GOBIN="$RUNNER_TEMP/bin" go install -C tools/toolchain/go/kind sigs.k8s.io/kind
           echo "$RUNNER_TEMP/bin" >> "$GITHUB_PATH"
+      - if: matrix.first
+        run: |
+          cp examples/kind/Pulumi.dev.yaml Pulumi.kind.yaml
+          echo "  consul-cluster:image: $FIRST" >> Pulumi.kind.yaml
+        env:
+          FIRST: ${{ matrix.first }}
       - run: make up CLUSTER=kind
       - run: |
           environment=$(make -s env CLUSTER=kind)
           eval "$environment"
-          bash tests/first_steps.sh kind "$UPGRADE"
-        env:
-          UPGRADE: ${{ matrix.upgrade }}
+          bash tests/first_steps.sh kind
       - run: make down CLUSTER=kind

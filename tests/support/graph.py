@@ -108,7 +108,9 @@ SNAPSHOTS: dict[str, Any] = {
 }
 """Settings with which snapshots are saved."""
 
-PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}, "peer_silence_seconds": 60}
+_WITHDRAWS: dict[str, Any] = {"image": "hashicorp/consul:1.22.7", "peer_silence_seconds": 60}
+
+PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}, **_WITHDRAWS}
 """Settings with a peer that is watched. With a mesh, the cluster has a gateway."""
 
 _COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
@@ -116,7 +118,6 @@ _COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
 EVERYTHING: dict[str, Any] = {
     **SNAPSHOTS,
     "peers": {"west": {"addresses": ["198.51.100.0/24"], "exports": ["web"]}},
-    "peer_silence_seconds": 60,
     "ingress_enabled": True,
     "ingress_host": "consul.localhost",
     "client_namespaces": ["shop"],

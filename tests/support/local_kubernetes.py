@@ -14,6 +14,7 @@ from tests.support.writes import writes
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
 from tools.toolchain import cache
+from tools.toolchain.parts import CONSUL_IMAGE_PARTS
 
 
 @contextmanager
@@ -24,7 +25,8 @@ def local_kubernetes(name: str, folder: Path, **options: Any) -> Generator[Local
         # A cluster looks for free ports before it uses them.
         with _one_at_a_time():
             cluster.up(**options)
-        cluster.load_image(toolchain.consul_image())
+        for part in CONSUL_IMAGE_PARTS:
+            cluster.load_image(toolchain.consul_image(part))
         cluster.load_image(toolchain.python_image())
         yield cluster
     finally:

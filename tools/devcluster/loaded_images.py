@@ -2,7 +2,9 @@
 
 import hashlib
 import json
+import re
 import tarfile
+from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -30,6 +32,9 @@ _ALPINE = (
     image_writer.directory("/root", mode=0o700),
     image_writer.directory("/tmp", mode=0o1777),  # noqa: S108 - the image's own
 )
+LOCAL_IMAGE_LABEL = "image.consul-cluster/"
+"""The prefix of the labels by which a stack finds the versions of Consul and Envoy that the nodes have."""
+_VERSIONED = re.compile(r"docker\.io/(?:hashicorp/(consul)|envoyproxy/(envoy)):(v?(\d+)\.(\d+)\.(\d+)(?:-ent)?)")
 _CTR = ("ctr", "--namespace=k8s.io")
 
 
@@ -115,6 +120,13 @@ def load(machine: Machine, archive: Path) -> bool:
     return True
 
 
+def labels(images: Iterable[str]) -> list[str]:
+    """Return a label for Consul and one for Envoy, each with the tag of the newest among these images."""
+    found = sorted(filter(None, map(_VERSIONED.fullmatch, images)), key=lambda match: [*map(int, match.groups()[3:])])
+    newest = {match[1] or match[2]: match[3] for match in found}
+    return [f"{LOCAL_IMAGE_LABEL}{name}={tag}" for name, tag in newest.items()]
+
+
 def archive_contents(archive: Path) -> dict[str, str]:
     """Return the images of an archive in the format of `docker save`: configuration digests by full names."""
     try:
@@ -149,14 +161,14 @@ def _read(tar: tarfile.TarFile, name: str) -> bytes:
     return member.read()
 
 
-def _references(machine: Machine) -> dict[str, str]:
+def references(machine: Machine) -> dict[str, str]:
     """Return the manifest digests of a node's images by their names."""
     lines = machine.run([*_CTR, "images", "list"]).splitlines()[1:]
     return {reference: digest for reference, _, digest, *_ in (line.split() for line in lines)}
 
 
 def _config_digest(machine: Machine, name: str) -> str | None:
-    manifest = _references(machine).get(name)
+    manifest = references(machine).get(name)
     if manifest is None:
         return None
     return json.loads(machine.run([*_CTR, "content", "get", manifest]))["config"]["digest"]

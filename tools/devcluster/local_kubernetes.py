@@ -131,6 +131,8 @@ class LocalKubernetes:
         fleet = self.fleet
         with self.progress.step(f"Loading {archive.name}"), ThreadPoolExecutor() as pool:
             list(pool.map(partial(loaded_images.load, archive=archive), map(fleet.worker, fleet.nodes)))
+        if labels := loaded_images.labels(loaded_images.references(fleet.worker(fleet.nodes[0]))):
+            self.kubectl.run("label", "nodes", "--all", "--overwrite", *labels)
 
     def add_image(self, image: loaded_images.Image) -> None:
         """Write an image with a program of the toolchain, and import it into every node. Only tests need it."""

@@ -126,9 +126,9 @@ def consul_source() -> None:
 
 
 @app.command()
-def consul_image() -> None:
-    """Print the path of the archive of Consul's container image."""
-    print(toolchain.consul_image())
+def consul_image(*, examples: bool = False) -> None:
+    """Print the path of the archive of Consul's container image, or of the version that the examples use."""
+    print(toolchain.consul_image(parts.CONSUL_IMAGE_PARTS[-1 if examples else 0]))
 
 
 @app.command()

@@ -28,10 +28,10 @@ def make(part: ConsulImagePart, to: Path, task: Task) -> None:
     task.now("packing")
     program = part.needs[0]
     consul = image_writer.file("/bin/consul", named(program).folder / "bin" / program)
-    write(to / ARCHIVE, part.version, consul, other_tag=part.other_tag)
+    write(to / ARCHIVE, part.version, consul)
 
 
-def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: str = "") -> None:
+def write(archive: Path, version: str, *programs: image_writer.Node) -> None:
     """Write an archive of Consul's image with a version as its tag; `programs` are Consul's."""
     debian = named("debian").folder
     nodes = [
@@ -55,7 +55,6 @@ def write(archive: Path, version: str, *programs: image_writer.Node, other_tag: 
         archive,
         f"hashicorp/consul:{version}",
         nodes,
-        other_references=[f"hashicorp/consul:{other_tag or version}"],
         entrypoint=["/bin/consul"],
         cmd=["agent", "-dev", "-client", "0.0.0.0"],  # noqa: S104 - as in the official image
         env={"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "VERSION": version},

@@ -64,7 +64,6 @@ def write_archive(
     reference: str,
     nodes: Iterable[Node],
     *,
-    other_references: Sequence[str] = (),
     entrypoint: Sequence[str] = (),
     cmd: Sequence[str] = (),
     user: str = "",
@@ -98,8 +97,7 @@ def write_archive(
             }
         )
         config_name = f"{hashlib.sha256(config).hexdigest()}.json"
-        tags = sorted({reference, *other_references})
-        manifest = _json([{"Config": config_name, "RepoTags": tags, "Layers": [f"{digest}.tar"]}])
+        manifest = _json([{"Config": config_name, "RepoTags": [reference], "Layers": [f"{digest}.tar"]}])
         with tarfile.open(path, "w") as archive:
             _add(archive, "manifest.json", len(manifest), io.BytesIO(manifest))
             _add(archive, config_name, len(config), io.BytesIO(config))

@@ -185,12 +185,11 @@ class ConsulImagePart(Part):
     """The archive of Consul's container image. The first needed part is Consul."""
 
     version: str = field(kw_only=True)
-    other_tag: str = ""
 
     def ingredients(self) -> Iterator[bytes]:
-        """Yield the recipe and the tags."""
+        """Yield the recipe and the tag."""
         yield from super().ingredients()
-        yield repr((self.version, self.other_tag)).encode()
+        yield self.version.encode()
         for name in ("image_writer.py", "shared_libraries.py", "consul_archive.py"):
             yield (HERE / name).read_bytes()
 

@@ -29,18 +29,22 @@ from tools.toolchain.part_kinds import (
 KUBERNETES_VERSION = "1.37.3"
 OLDEST_KUBERNETES_VERSION = "1.27.16"
 """The last release of the oldest minor version that the program supports."""
-DEFAULT_CONSUL_VERSION = "1.22.7"
+BUILT_CONSUL_VERSION = "1.22.7"
+"""The newest Consul that Go's module proxy has. The examples use its image for its shell and curl."""
 _GIVEN_CONSUL = given_consul.program()
-CONSUL_VERSION = given_consul.version(_GIVEN_CONSUL) if _GIVEN_CONSUL else DEFAULT_CONSUL_VERSION
+CONSUL_VERSION = given_consul.version(_GIVEN_CONSUL) if _GIVEN_CONSUL else BUILT_CONSUL_VERSION
 """The version on which tests run."""
 CONSUL_IMAGE = f"hashicorp/consul:{CONSUL_VERSION}"
 CONSUL_NFT_IMAGE = f"{CONSUL_IMAGE}-nft"
 """The same image with `nft` instead of `iptables`, as the official image of Consul 2.1 has."""
-PREVIOUS_CONSUL_VERSION = "1.22.6"
-"""The last default version, from which tests upgrade."""
+_HAS_OTHER_CONSUL = CONSUL_VERSION != BUILT_CONSUL_VERSION
+PREVIOUS_CONSUL_VERSION = BUILT_CONSUL_VERSION if _HAS_OTHER_CONSUL else "1.22.6"
+"""The version from which tests upgrade."""
+CONSUL_IMAGE_PARTS = ("consul-image", *(["consul-previous-image"] if _HAS_OTHER_CONSUL else []))
+"""The images of Consul that every local Kubernetes gets."""
 _CONSUL_CHECKSUMS = {
-    DEFAULT_CONSUL_VERSION: "h1:XSVUnB1lMFFZPTPuUJ15YebygLyBwBstFj5He24MU6U=",
-    PREVIOUS_CONSUL_VERSION: "h1:88IgAZk0XeUEs3oWaUTpYQSSIcFvSHMZWI1ECIionmw=",
+    BUILT_CONSUL_VERSION: "h1:XSVUnB1lMFFZPTPuUJ15YebygLyBwBstFj5He24MU6U=",
+    "1.22.6": "h1:88IgAZk0XeUEs3oWaUTpYQSSIcFvSHMZWI1ECIionmw=",
 }
 PULUMI_VERSION = "3.280.0"
 PULUMI_PACKAGE_VERSION = "3.272.0"
@@ -114,7 +118,11 @@ def _provider(name: str) -> GoPart:
 
 def _consul(name: str, version: str, cpu_seconds: int, *, after: str = "") -> ConsulPart:
     checksum = _CONSUL_CHECKSUMS[version]
-    return ConsulPart(name, makes=(name,), after=after, cpu_seconds=cpu_seconds, version=version, checksum=checksum)
+    # With CONSUL_BINARY, the previous version is the one that is otherwise the part `consul`.
+    module = "consul" if version == BUILT_CONSUL_VERSION and name != "consul" else ""
+    return ConsulPart(
+        name, module_of=module, makes=(name,), after=after, cpu_seconds=cpu_seconds, version=version, checksum=checksum
+    )
 
 
 def _jq() -> Part:
@@ -129,6 +137,13 @@ def _checker(name: str, variable: str, cpu_seconds: int, *tags: str) -> GoPart:
     version = CHECKER_VERSIONS[name]
     return GoPart(name, makes=(name,), variables=((variable, version),), tags=tags, cpu_seconds=cpu_seconds)
 
+
+_PREVIOUS_CONSUL = (
+    _consul("consul-previous", PREVIOUS_CONSUL_VERSION, 60, after="consul"),
+    ConsulImagePart(
+        "consul-previous-image", needs=("consul-previous", "debian", "curl", "jq"), version=PREVIOUS_CONSUL_VERSION
+    ),
+)
 
 CLUSTER = (
     DebianPart(
@@ -162,16 +177,11 @@ CLUSTER = (
     _in_kubernetes_module("coredns", "./coredns", 4),
     GivenPart("consul", makes=("consul",), program=_GIVEN_CONSUL)
     if _GIVEN_CONSUL
-    else _consul("consul", DEFAULT_CONSUL_VERSION, 180),
+    else _consul("consul", BUILT_CONSUL_VERSION, 180),
     DebianPart("curl", packages=("curl", "libc-bin", "iptables"), closure=True),
     _jq(),
-    # The examples run the image with the default tag.
-    ConsulImagePart(
-        "consul-image",
-        needs=("consul", "debian", "curl", "jq"),
-        version=CONSUL_VERSION,
-        other_tag=DEFAULT_CONSUL_VERSION,
-    ),
+    ConsulImagePart("consul-image", needs=("consul", "debian", "curl", "jq"), version=CONSUL_VERSION),
+    *(_PREVIOUS_CONSUL if _HAS_OTHER_CONSUL else ()),
     DebianPart("debian-python", packages=("python3",), closure=True),
     PythonImagePart("python-image", needs=("debian-python", "debian"), image=PYTHON_IMAGE),
     _in_kubernetes_module("ingress", "./ingress", 1),
@@ -199,10 +209,7 @@ ENGINE = (
 """The parts of Pulumi, for machines that have none installed."""
 
 CHECKERS = (
-    _consul("consul-previous", PREVIOUS_CONSUL_VERSION, 60, after="consul"),
-    ConsulImagePart(
-        "consul-previous-image", needs=("consul-previous", "debian", "curl", "jq"), version=PREVIOUS_CONSUL_VERSION
-    ),
+    *(() if _HAS_OTHER_CONSUL else _PREVIOUS_CONSUL),
     DebianPart("nftables", packages=("nftables",), closure=True, without=("libc6",)),
     NftImagePart("consul-nft-image", needs=("consul-image", "curl", "nftables"), image=CONSUL_NFT_IMAGE),
     _checker(

@@ -24,6 +24,9 @@ ZONE_LABEL = "topology.kubernetes.io/zone"
 LOCAL_DISK_LABELS = {f"{PROJECT}/local-disk": "true"}
 """The labels of a node that has the directory `storagePath` for the servers' data."""
 
+LOCAL_IMAGE_LABEL = f"image.{PROJECT}/"
+"""On the local Kubernetes, the prefix of a node's label with the name and the tag of an image that the node has."""
+
 
 SERVER = "server"
 CLIENT = "client"

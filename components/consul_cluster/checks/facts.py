@@ -67,6 +67,8 @@ class Facts:
     lock_obstacle: str | KubectlError = ""
     """Why Kubernetes would refuse the lock, or was not asked; empty if it would not, or if none is to be added."""
     previews: bool = False
+    local_images: Sequence[str] = ()
+    """The images of the local Kubernetes that have taken the place of defaults."""
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
 

@@ -173,6 +173,8 @@ def _notes(declared: CoreSettings, settings: CoreSettings, facts: Facts) -> Iter
     unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
     if unanswered and facts.connected:
         yield not_checked(unanswered)
+    if facts.local_images:
+        yield f"The local Kubernetes lacks the default images, so the stack uses {' and '.join(facts.local_images)}"
     if not declared.names_storage:
         yield described_storage(settings)
     if settings.production and settings.storage_class and (deletable := deletable_volumes(facts.objects)):
@@ -190,6 +192,12 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
         )
     if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
         yield warning
+    if "image" not in settings.model_fields_set and update.confirmed.image not in ("", settings.image):
+        yield (
+            f"Consul is upgraded from {update.confirmed.image} to the default, {settings.image}. There is no way back "
+            "without a snapshot, so save one first: consul-cluster snapshot STACK FILE. To stay, set image to "
+            f"{update.confirmed.image}"
+        )
     yield from expiring_cas(given, facts.now + timedelta(hours=settings.certificate_renewal_hours))
     if settings.allow_degraded:
         yield "allowDegraded is true: servers may restart although others are missing"

@@ -5,7 +5,7 @@ A missing StorageClass, API or storage node is refused. Too few nodes are only a
 
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.basics.identity import HOSTNAME_LABEL, PROJECT, ZONE_LABEL
+from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_IMAGE_LABEL, PROJECT, ZONE_LABEL
 from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.quorum import FAILURE_DOMAINS
 from consul_cluster.changes.update import Update
@@ -62,6 +62,22 @@ def _single_zone(settings: CoreSettings, nodes: Sequence[Node]) -> Iterator[Prob
 def _zones(settings: CoreSettings, nodes: Sequence[Node]) -> list[str]:
     selected = (node for node in nodes if node.matches(settings.node_selector))
     return sorted({node.labels[ZONE_LABEL] for node in selected if ZONE_LABEL in node.labels})
+
+
+def local_images(settings: CoreSettings, platform: Platform) -> dict[str, str]:
+    """Return the images that take the place of defaults on the local Kubernetes, by the setting's name.
+
+    That Kubernetes cannot pull images, so its nodes have a label with the tag of each image that they have.
+    """
+    nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
+    images: dict[str, str] = {}
+    for entry in settings.entries():
+        if entry.setting.built_locally and entry.name not in settings.model_fields_set:
+            repository, _, default = entry.default.rpartition(":")
+            tags = {node.labels.get(LOCAL_IMAGE_LABEL + repository.rpartition("/")[2], default) for node in nodes}
+            if len(tags) == 1 and tags != {default}:
+                images[entry.name] = f"{repository}:{tags.pop()}"
+    return images
 
 
 def without_local_ingress(settings: CoreSettings, platform: Platform) -> CoreSettings:

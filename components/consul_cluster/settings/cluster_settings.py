@@ -107,8 +107,9 @@ class ClusterSettings(Topic):
                 "rolling update; refused if the version is older, or more than two minor versions ahead",
                 restarts_servers=True,
             ),
+            built_locally=True,
         ),
-    ] = "hashicorp/consul:1.22.7"
+    ] = "hashicorp/consul:2.1.1"
 
     def _unfit_for_new_cluster(self) -> Iterator[Conflict]:
         if len(self.datacenter) + len(self.domain) > _MOST_ZONE_CHARACTERS:

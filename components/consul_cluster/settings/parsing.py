@@ -185,7 +185,7 @@ def _decoded(text: str, entry: Entry) -> Any:
     `pulumi config set` stores `[a, b]` as text, and so does YAML after `|`. Other text stays unchanged, and validation
     reports it.
     """
-    if entry.required:
+    if entry.blank_if_unset:
         return text or _BLANK
     if isinstance(entry.default, str):
         return text
@@ -202,7 +202,7 @@ def _decoded(text: str, entry: Entry) -> Any:
 
 def _is_default(text: str, entry: Entry) -> bool:
     """Return whether a value is the default in Pulumi.yaml."""
-    return _decoded(text, entry) == (_BLANK if entry.required else entry.default_value())
+    return _decoded(text, entry) == (_BLANK if entry.blank_if_unset else entry.default_value())
 
 
 def _from_yaml(text: str) -> Any:

@@ -31,6 +31,8 @@ class Setting:
     change: Change
     secret: bool | None = None
     """Whether the value is a secret; None if the stack's configuration decides."""
+    built_locally: bool = False
+    """Whether the value is an image, of which the local Kubernetes may have another version than the default."""
 
 
 class Entry(NamedTuple):
@@ -44,6 +46,11 @@ class Entry(NamedTuple):
     required: bool
     default: Any
     """The field's default; meaningless if the setting is required."""
+
+    @property
+    def blank_if_unset(self) -> bool:
+        """Return whether Pulumi.yaml has an empty default, so that the program can tell that the key is not set."""
+        return self.required or self.setting.built_locally
 
     def default_value(self) -> Any:
         """Return the default as a JSON value, with camelCase keys and without amounts that are not set."""

@@ -8,7 +8,7 @@ from tests.support.environment import clean_environment
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.loaded_images import archive_contents
-from tools.toolchain.parts import DEFAULT_CONSUL_VERSION, PREVIOUS_CONSUL_VERSION
+from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 
 
 def run_toolchain(consul: Path, cache: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
@@ -17,7 +17,7 @@ def run_toolchain(consul: Path, cache: Path, *arguments: str) -> subprocess.Comp
     return subprocess.run(command, cwd=PROJECT_DIR, env=environment, capture_output=True, text=True, check=False)
 
 
-def test_the_image_has_the_given_consul_under_its_version_and_the_default_tag(tmp_path: Path) -> None:
+def test_the_image_has_the_given_consul_under_its_version_alone(tmp_path: Path) -> None:
     (tmp_path / "parts").mkdir()
     for part in map(toolchain.part_folder, ("debian", "curl", "jq")):
         (tmp_path / "parts" / part.name).symlink_to(part)
@@ -28,7 +28,7 @@ def test_the_image_has_the_given_consul_under_its_version_and_the_default_tag(tm
     assert f"v{PREVIOUS_CONSUL_VERSION}" in subprocess.check_output([program, "version"], text=True)
     archive = Path(run_toolchain(given, tmp_path, "consul-image").stdout.strip())
     tags = {name.rpartition(":")[2] for name in archive_contents(archive)}
-    assert tags == {PREVIOUS_CONSUL_VERSION, DEFAULT_CONSUL_VERSION}
+    assert tags == {PREVIOUS_CONSUL_VERSION}
 
 
 def test_a_file_that_is_no_consul_is_named(tmp_path: Path) -> None:

@@ -207,11 +207,12 @@ def test_an_alert_describes_what_it_found(
     recording.check(tmp_path, alert_rule_test=[test])
 
 
-def test_an_alert_says_how_long_the_certificates_of_proxies_last(tmp_path):
+@pytest.mark.parametrize("name", ["unnamed_cert_e3b0c442", "connect-leaf"])
+def test_an_alert_says_how_long_the_certificates_of_proxies_last(tmp_path, name):
     """tests/release/vault/test_vault_ca.py checks that Envoy has this metric."""
     recording = Recording("healthy", vault_ca=settings_of("vault-ca.md")["vaultCa"], **MESH)
     (rule,) = [rule for rule in recording.rules["rules"] if rule["alert"] == "ConsulProxyCertificateNotRenewed"]
-    labels = 'namespace="shop", envoy_tls_certificate="unnamed_cert_e3b0c442"'
+    labels = f'namespace="shop", envoy_tls_certificate="{name}"'
     series = f"envoy_listener_ssl_certificate_expiration_unix_time_seconds{{{labels}}}"
     recording.series = [{"series": series, "values": f"{7 * 3600 + 600}x200"}]
     summary = rule["annotations"]["summary"].replace("{{ $value | humanizeDuration }}", "6h 50m 0s")

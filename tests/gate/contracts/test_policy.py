@@ -135,7 +135,6 @@ ADD_ONS = {
         "west": {"addresses": ["10.1.0.0/16"], "exports": ["web"]},
         "north": {"namespace": "n", "exports": ["*"]},
     },
-    "peerSilenceSeconds": 60,
     "serverAddresses": ["10.0.8.1", "10.0.8.2", "10.0.8.3"],
     "serverReplicas": 3,
 }

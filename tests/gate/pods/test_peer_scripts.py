@@ -22,6 +22,7 @@ from tests.support.add_ons import tokens_of
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.graph import development
+from tools import toolchain
 
 APPLY = shell(SCRIPTS / "apply_peers.sh")
 WATCH = read_program(SCRIPTS / "watch_peers.sh")
@@ -93,7 +94,8 @@ def test_a_cluster_without_peering_needs_nothing(tmp_path: Path) -> None:
 @contextmanager
 def watching(agent: DevAgent, seconds: int, heartbeat_seconds: int = 0) -> Generator[Path]:
     """Run the watch with its own token, and with a clock that is 20 times as fast. Yield its log."""
-    settings = development(peers=PEERS, peer_silence_seconds=seconds, monitoring="operator", monitoring_namespace="m")
+    watched = {"peer_silence_seconds": seconds, "monitoring": "operator", "monitoring_namespace": "m"}
+    settings = development(image=toolchain.CONSUL_IMAGE, peers=PEERS, **watched)
     rules = tokens_of(settings)[PEER_WATCH].rules
     agent.api.put("acl/policy", json={"Name": "watch", "Rules": rules}).raise_for_status()
     token = agent.api.put("acl/token", json={"Policies": [{"Name": "watch"}]}).json()["SecretID"]

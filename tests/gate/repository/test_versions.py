@@ -14,19 +14,21 @@ from packaging.requirements import Requirement
 from packaging.utils import canonicalize_name
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import LOCAL_DISK_LABELS
+from consul_cluster.basics.consul_versions import PATCHED
+from consul_cluster.basics.identity import LOCAL_DISK_LABELS, LOCAL_IMAGE_LABEL
 from consul_cluster.basics.image_references import tag_version
 from consul_cluster.engine.stack import OLDEST_ENGINE
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
+from tools.devcluster import loaded_images
 from tools.devcluster.addons import STORAGE_CLASS
 from tools.devcluster.node import LOCAL_DISK_LABEL
-from tools.toolchain.parts import DEFAULT_CONSUL_VERSION, PROVIDERS, PYTHON_IMAGE
+from tools.toolchain.parts import PROVIDERS, PYTHON_IMAGE
 
 
-def test_the_default_images_are_those_that_tests_run_on() -> None:
-    assert Settings.model_fields["image"].default == f"hashicorp/consul:{DEFAULT_CONSUL_VERSION}"
-    assert Settings.model_fields["envoy_image"].default == toolchain.ENVOY_IMAGE
+def test_the_default_images_are_maintained_and_tested() -> None:
+    assert tag_version(Settings.model_fields["image"].default) >= PATCHED
+    assert tag_version(Settings.model_fields["envoy_image"].default)[:2] == tag_version(toolchain.ENVOY_IMAGE)[:2]
     assert f"image: {toolchain.ENVOY_IMAGE}\n" in (PROJECT_DIR / "examples" / "mesh" / "ingress.yaml").read_text()
     assert Settings.model_fields["sync_image"].default == PYTHON_IMAGE
     version = ".".join(map(str, tag_version(PYTHON_IMAGE)))
@@ -53,6 +55,7 @@ def test_the_project_and_the_component_need_the_same_pulumi() -> None:
 
 def test_the_local_kubernetes_has_the_label_that_the_stack_looks_for() -> None:
     assert dict([LOCAL_DISK_LABEL.split("=")]) == LOCAL_DISK_LABELS
+    assert loaded_images.LOCAL_IMAGE_LABEL == LOCAL_IMAGE_LABEL
 
 
 @pytest.mark.parametrize(("platform", "system", "name"), [("win32", "Windows", "nt"), ("darwin", "Darwin", "posix")])

@@ -8,11 +8,14 @@ from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.naming import Naming
+from consul_cluster.checks.plan import decide
 from consul_cluster.consul.outside_agents import outside_config
+from consul_cluster.kubernetes.platform import Node, Platform
+from consul_cluster.kubernetes.platform_checks import local_images
 from consul_cluster.settings import SettingsError
 from tests.support.add_ons import added, config_problems, configs_of
 from tests.support.graph import development
-from tests.support.plans import healthy_state, observed_plan
+from tests.support.plans import facts_of, healthy_state, observed_plan
 
 NAMING = Naming("consul", "consul")
 MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
@@ -55,12 +58,11 @@ def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
     ("changes", "closed"),
     [
         ({}, False),
-        (MESH, True),
-        ({"chart_namespace": "gateways"}, True),
+        (MESH, False),
+        ({"chart_namespace": "gateways", "image": consul("1.22.7")}, True),
         (MESH | {"image": DIGEST}, True),
         (MESH | {"image": consul("2.0.4")}, True),
-        (MESH | {"image": consul("2.1.0")}, False),
-        (MESH | {"connect_native_api": "open"}, False),
+        (MESH | {"image": consul("1.22.7"), "connect_native_api": "open"}, False),
         ({"image": consul("2.1.0"), "connect_native_api": "closed"}, True),
     ],
 )
@@ -72,19 +74,11 @@ def test_all_agents_close_the_api_with_the_keys(changes: dict[str, Any], closed:
     assert outside_config(settings, "vm", "key", "token", added(settings).agent_config).get("http_config") == expected
 
 
-@pytest.mark.parametrize(
-    ("tag", "size", "grpc", "body"),
-    [
-        ("1.22.7", "1Mi", None, None),
-        ("2.0.2", "1Mi", None, None),
-        ("2.0.3", "1Mi", 200, None),
-        ("2.1.0", "512Ki", 200, None),
-        ("2.1.0", "1Mi", 200, 2 * 2**20),
-    ],
-)
-def test_a_version_gets_only_the_limits_that_it_knows(tag: str, size: str, grpc: int | None, body: int | None) -> None:
-    limits = of_both_roles(development(image=consul(tag), max_value_size=size), "limits")
-    assert (limits.get("grpc_max_conns_per_client"), limits.get("http_max_request_body_size")) == (grpc, body)
+@pytest.mark.parametrize(("tag", "grpc"), [("2.0.2", None), ("2.0.3", 200), ("2.1.1", 200)])
+def test_a_version_gets_only_the_limits_that_it_knows(tag: str, grpc: int | None) -> None:
+    limits = of_both_roles(development(image=consul(tag), max_value_size="1Mi"), "limits")
+    assert limits.get("grpc_max_conns_per_client") == grpc
+    assert "http_max_request_body_size" not in limits
     assert limits["rpc_handshake_timeout"] == "30s"
 
 
@@ -140,3 +134,41 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
     assert upgrade_from("1.22.7", envoy("v1.37.0")) == [
         "Cannot check that all pods in the mesh have Envoy 1.37 or later: kubectl is not on the PATH"
     ]
+
+
+@pytest.mark.parametrize("image", [{}, {"image": consul("2.1")}, {"image": DIGEST}])
+def test_only_an_older_consul_withdraws_the_instances_of_a_silent_peer(image):
+    silence = {"peers": {"west": {"namespace": "west"}}, "peer_silence_seconds": 60}
+    development(**silence, image=consul("1.22.7"))
+    with pytest.raises(SettingsError, match=r"peerSilenceSeconds = 60 cannot be used.*Remove peerSilenceSeconds"):
+        development(**silence, **image)
+
+
+@pytest.mark.parametrize(
+    ("running", "config", "warned"),
+    [("1.22.7", {"image": ""}, True), ("1.22.7", {"image": consul("2.1.1")}, False), ("2.1.1", {}, False)],
+)
+def test_an_upgrade_that_follows_the_default_says_how_to_stay(running, config, warned):
+    nodes = {"storageNodes": '["a", "b", "c"]'}
+    settings = Settings.parse({"environment": "development", **nodes, **config})
+    state = healthy_state(settings.model_copy(update={"image": consul(running)}))
+    warnings = decide(settings, facts_of(settings, state)).warnings
+    assert any(each.endswith(f"To stay, set image to {consul(running)}") for each in warnings) is warned
+
+
+LOCAL = Node("a", {"image.consul-cluster/consul": "1.22.7", "image.consul-cluster/envoy": "v1.39.3"})
+
+
+@pytest.mark.parametrize(
+    ("nodes", "given", "expected"),
+    [
+        ([LOCAL, LOCAL], {}, {"image": consul("1.22.7"), "envoy_image": envoy("v1.39.3")}),
+        ([LOCAL], {"image": consul("2.1.1")}, {"envoy_image": envoy("v1.39.3")}),
+        ([Node("a", {"image.consul-cluster/consul": "2.1.1"})], {}, {}),
+        ([LOCAL, Node("b", {})], {}, {}),
+        ([], {}, {}),
+        (None, {}, {}),
+    ],
+)
+def test_only_a_default_image_follows_the_local_kubernetes(nodes, given, expected):
+    assert local_images(development(**given), Platform(nodes)) == expected

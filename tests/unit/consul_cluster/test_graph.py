@@ -8,10 +8,13 @@ import pytest
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
 from consul_cluster.changes.record import recorded_settings
+from consul_cluster.checks.plan import decide
+from consul_cluster.kubernetes.platform import GKE_HEALTH_CHECKS, Platform
 from consul_cluster.settings import SettingsError
 from consul_cluster.trust.keys import gossip_key
 from tests.support.add_ons import tokens_of
-from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, production, stash
+from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, in_state, production, stash
+from tests.support.plans import facts_of
 
 # Tests that read different fields share this declaration.
 PLATFORM = production(
@@ -39,6 +42,17 @@ def test_a_gateway_gets_a_route_instead_of_the_ingress() -> None:
     declared = declare(development(ingress_enabled=True, ingress_host="a.example", ui_gateway="edge/public"))
     assert not declared.of_kind("Ingress")
     assert declared.of_kind("HTTPRoute")["consul-ui"]["spec"]["parentRefs"] == [{"namespace": "edge", "name": "public"}]
+    assert not declared.of_kind("HealthCheckPolicy")
+
+
+def test_gke_gets_a_health_check_of_a_path_that_needs_no_token():
+    settings = development(ingress_enabled=True, ingress_host="a.example", ui_gateway="edge/public")
+    assert decide(settings, facts_of(settings, platform=Platform(has_gke_health_checks=True))).on_gke
+    # A preview without a cluster keeps the policy.
+    declared = declare(settings, in_state(GKE_HEALTH_CHECKS.resource_type, "consul-ui", {}))
+    spec = declared.of_kind("HealthCheckPolicy")["consul-ui"]["spec"]
+    assert spec["targetRef"]["name"] in declared.of_kind("Service")
+    assert spec["default"]["config"]["httpsHealthCheck"] == {"port": 8501, "requestPath": "/v1/status/leader"}
 
 
 def test_the_ingress_uses_a_given_certificate_or_the_clusters_own() -> None:

@@ -16,8 +16,8 @@ from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rol
 from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
 
-DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.3"
-"""The Envoy that the tests run: docs/reference/versions.md."""
+DEFAULT_ENVOY_IMAGE = "envoyproxy/envoy:v1.39.6"
+"""The newest patch release of the Envoy that the tests run: docs/reference/versions.md."""
 
 # A ResourceQuota may demand each of the four.
 DEFAULT_ENVOY_RESOURCES = Resources(
@@ -75,6 +75,7 @@ class MeshSettings(ChartSettings, CatalogSettings):
             allowed="an image with `envoy` in its PATH, and with the tag of a version or with a digest; Envoy 1.34 or "
             "later, 1.35 for Consul 2.0, 1.37 for Consul 2.1",
             change=_NEW_PODS,
+            built_locally=True,
         ),
     ] = DEFAULT_ENVOY_IMAGE
     envoy_resources: Annotated[

@@ -109,7 +109,8 @@ def _warnings(settings: Settings, update: Update) -> Iterator[str]:
         peers = ", ".join(settings.peers)
         yield (
             f"The CA of the mesh changes. After this update, restart the leader of each peer ({peers}) that runs a "
-            "Consul before 2.1.1. Otherwise a peer that dials this cluster loses its connection at the next election here"
+            "Consul before 2.1.1. Otherwise a peer that dials this cluster loses its connection at the next "
+            "election here"
         )
 
 

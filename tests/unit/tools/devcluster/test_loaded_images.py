@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from tools.devcluster.errors import DevclusterError
-from tools.devcluster.loaded_images import Image, archive_contents, full_name
+from tools.devcluster.loaded_images import Image, archive_contents, full_name, labels
 from tools.toolchain import image_writer
 
 
@@ -100,3 +100,9 @@ def test_an_invalid_archive_is_refused_with_the_way_to_create_one(tmp_path: Path
     (tmp_path / "file").write_bytes(content)
     with pytest.raises(DevclusterError, match="docker save"):
         archive_contents(tmp_path / "file")
+
+
+def test_the_labels_name_the_newest_consul_and_envoy():
+    consuls = [f"hashicorp/consul:{tag}" for tag in ("1.22.7", "1.22.10", "1.22.11-nft", "1.9.0")]
+    images = map(full_name, [*consuls, "envoyproxy/envoy:v1.39.3", "other/consul:9.0.0"])
+    assert labels(images) == ["image.consul-cluster/consul=1.22.10", "image.consul-cluster/envoy=v1.39.3"]

@@ -99,7 +99,7 @@ def test_a_key_depends_on_the_needed_parts_and_on_no_others(copied: Path) -> Non
     [
         ("kubernetes", "k8s.io/kubernetes", parts.KUBERNETES_VERSION),
         ("kubernetes-oldest", "k8s.io/kubernetes", parts.OLDEST_KUBERNETES_VERSION),
-        ("consul", "github.com/hashicorp/consul", parts.DEFAULT_CONSUL_VERSION),
+        ("consul", "github.com/hashicorp/consul", parts.BUILT_CONSUL_VERSION),
         ("consul-previous", "github.com/hashicorp/consul", parts.PREVIOUS_CONSUL_VERSION),
         ("pulumi", "github.com/pulumi/pulumi/pkg/v3", parts.PULUMI_VERSION),
         ("kubernetes", "github.com/coredns/coredns", parts.COREDNS_VERSION),

@@ -71,6 +71,16 @@ def test_a_key_that_the_server_would_refuse_is_an_error(refused: dict[str, Any],
     assert "Nothing was changed" in str(error.value)
 
 
+@pytest.mark.parametrize("key", [" a", "a ", "/a", "a/../b", "a%20b", "a%2e%2e", "a b%41"])
+def test_a_name_that_consul_2_refuses_is_an_error(key):
+    accepted = [entry(name) for name in ("a b", "a//b", "a..b", "./a", "100%", "%41", "%20%")]
+    newer = Limits(300, 4000, checks_names=True)
+    assert [*requests(accepted, newer)]
+    assert [*requests([entry(key)], LIMITS)]
+    with pytest.raises(OperationError, match=r"refuses to write a key with the name .*Nothing was changed"):
+        list(requests([*accepted, entry(key)], newer))
+
+
 @dataclass(frozen=True)
 class FakeServer(Server):
     """A server that accepts some requests, and then goes away."""
@@ -90,11 +100,11 @@ class FakeServer(Server):
 
     def call(self, path: str, method: str = "GET", body: object = None) -> Any:
         """Return the configuration."""
-        return {"agent/self": {"DebugConfig": {"KVMaxValueSize": 600, "TxnMaxReqLen": 500}}}[path]
+        return {"agent/self": {"DebugConfig": {"Version": "2.1.1", "KVMaxValueSize": 600, "TxnMaxReqLen": 500}}}[path]
 
 
 def test_the_larger_limit_counts_for_transactions() -> None:
-    assert limits_of(FakeServer()) == Limits(value=600, transaction=600)
+    assert limits_of(FakeServer()) == Limits(value=600, transaction=600, checks_names=True)
 
 
 def test_keys_are_written_after_the_data_is_saved(
