@@ -84,7 +84,7 @@ def test_a_version_gets_only_the_limits_that_it_knows(tag: str, grpc: int | None
 
 def test_the_owner_may_set_these_limits_and_other_keys_of_the_api() -> None:
     own = {"limits": {"rpc_handshake_timeout": "2m"}, "http_config": {"read_timeout": "20m"}}
-    settings = development(**MESH, server_config=own, client_config=own)
+    settings = development(**MESH, connect_native_api="closed", server_config=own, client_config=own)
     assert [*config_problems(settings)] == []
     assert of_both_roles(settings, "limits")["rpc_handshake_timeout"] == "2m"
     assert of_both_roles(settings, "http_config").keys() == {"read_timeout", "block_endpoints"}
@@ -140,7 +140,7 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
 def test_only_an_older_consul_withdraws_the_instances_of_a_silent_peer(image):
     silence = {"peers": {"west": {"namespace": "west"}}, "peer_silence_seconds": 60}
     development(**silence, image=consul("1.22.7"))
-    with pytest.raises(SettingsError, match=r"peerSilenceSeconds = 60 cannot be used.*Remove peerSilenceSeconds"):
+    with pytest.raises(SettingsError, match=r"peer_silence_seconds = 60 cannot be used.*Remove peer_silence_seconds"):
         development(**silence, **image)
 
 

@@ -49,7 +49,8 @@ def test_gke_gets_a_health_check_of_a_path_that_needs_no_token():
     settings = development(ingress_enabled=True, ingress_host="a.example", ui_gateway="edge/public")
     assert decide(settings, facts_of(settings, platform=Platform(has_gke_health_checks=True))).on_gke
     # A preview without a cluster keeps the policy.
-    declared = declare(settings, in_state(GKE_HEALTH_CHECKS.resource_type, "consul-ui", {}))
+    record = stash("consul", declare(settings).inputs["Stash consul"]["input"])
+    declared = declare(settings, record | in_state(GKE_HEALTH_CHECKS.resource_type, "consul-ui", {}))
     spec = declared.of_kind("HealthCheckPolicy")["consul-ui"]["spec"]
     assert spec["targetRef"]["name"] in declared.of_kind("Service")
     assert spec["default"]["config"]["httpsHealthCheck"] == {"port": 8501, "requestPath": "/v1/status/leader"}
