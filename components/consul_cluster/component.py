@@ -1,6 +1,5 @@
 """The ConsulCluster component."""
 
-from dataclasses import replace
 from functools import partial
 
 import pulumi
@@ -20,7 +19,6 @@ from consul_cluster.engine.secret_settings import component_inputs, hide, hiding
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.jobs.evidence import require_agents
 from consul_cluster.kubernetes.namespace import refuse_takeover
-from consul_cluster.kubernetes.platform_checks import local_images
 from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, Parts, output_values, running_values
 
 
@@ -36,11 +34,8 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
         Raises RunError, before anything is registered, if the cluster cannot have the name, a setting or a change.
         """
         add_ons = AddOns()
-        look = partial(observe, name, opts=opts or pulumi.ResourceOptions(), contribute=add_ons.contribute)
-        facts = look(settings)
-        if images := local_images(settings, facts.platform):
-            settings = settings.model_copy(update=images)
-            facts = replace(look(settings), local_images=[*images.values()])
+        facts = observe(name, settings, opts or pulumi.ResourceOptions(), add_ons.contribute)
+        settings = settings.model_copy(update=facts.local_images)
         plan = decide(settings, facts)
 
         with without_source_positions():

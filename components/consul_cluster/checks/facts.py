@@ -32,6 +32,7 @@ from consul_cluster.kubernetes.platform import (
     needed_apis,
     nodes_in,
 )
+from consul_cluster.kubernetes.platform_checks import local_images
 from consul_cluster.live.findings import by_name
 from consul_cluster.live.obstacles import read_members, read_volumes
 from consul_cluster.settings import CoreSettings
@@ -67,8 +68,8 @@ class Facts:
     lock_obstacle: str | KubectlError = ""
     """Why Kubernetes would refuse the lock, or was not asked; empty if it would not, or if none is to be added."""
     previews: bool = False
-    local_images: Sequence[str] = ()
-    """The images of the local Kubernetes that have taken the place of defaults."""
+    local_images: Mapping[str, str] = field(default_factory=dict[str, str])
+    """The images of the local Kubernetes that take the place of defaults, by the setting's name."""
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
 
@@ -78,8 +79,17 @@ def observe(
 ) -> Facts:
     """Return the facts about the cluster of a component with these options. `contribute` is that of the add-ons."""
     require_engine()
+    return _observe(name, settings, *own_state(Naming(name, settings.namespace), read_state(), opts), contribute)
+
+
+def _observe(
+    name: str,
+    settings: S,
+    state: State,
+    opts: pulumi.ResourceOptions,
+    contribute: Callable[[Naming, S, Update], Contribution],
+) -> Facts:
     naming, connected = Naming(name, settings.namespace), is_connected()
-    state, opts = own_state(naming, read_state(), opts)
     update = update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=connected)
     added = with_missing_objects(contribute(naming, settings, update), settings)
     apis = tuple(api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types)
@@ -96,6 +106,11 @@ def observe(
     needs_lock = settings.lock_enabled and LOCK_TYPE not in update.types
     lock = Question("permission for the lock", lock_obstacle, (naming,)) if needs_lock else None
     answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts)
+    offered = Platform(*(question and answers[question] for question in platform))
+    if images := local_images(settings, offered):
+        # The questions depend on the images.
+        facts = _observe(name, settings.model_copy(update=images), state, opts, contribute)
+        return replace(facts, local_images=images)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     # Another namespace has its own refusal.
     has_keys = update.filled_secrets or (update.healthy and update.last.values["namespace"] == naming.namespace)
@@ -109,7 +124,7 @@ def observe(
         connected,
         renders=result_of(provider_renders(opts)),
         without_upsert=result_of(provider_without_upsert(opts)),
-        platform=Platform(*(question and answers[question] for question in platform)),
+        platform=offered,
         objects=objects or (),
         found=locate(naming, state, update, objects, opts) if has_keys and not update.adopts else None,
         lock_obstacle=answers[lock] if lock else "",

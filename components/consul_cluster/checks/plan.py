@@ -174,7 +174,7 @@ def _notes(declared: CoreSettings, settings: CoreSettings, facts: Facts) -> Iter
     if unanswered and facts.connected:
         yield not_checked(unanswered)
     if facts.local_images:
-        yield f"The local Kubernetes lacks the default images, so the stack uses {' and '.join(facts.local_images)}"
+        yield f"The stack uses what the local Kubernetes has: {' and '.join(facts.local_images.values())}"
     if not declared.names_storage:
         yield described_storage(settings)
     if settings.production and settings.storage_class and (deletable := deletable_volumes(facts.objects)):

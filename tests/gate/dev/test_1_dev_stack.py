@@ -5,12 +5,14 @@ import ssl
 import httpx
 
 from tests.support.consul import wait_for
+from tools import toolchain
 
 
 def test_the_cluster_answers_without_an_edit(clone, consul):
     consul.wait_healthy(servers=3, clients=3)
     consul.consul("kv", "put", "greeting", "hello", pod="consul-client-0")
     assert consul.consul("kv", "get", "greeting") == "hello\n"
+    assert clone.outputs()["image"] == toolchain.CONSUL_IMAGE
     # Pulumi itself notes the salt of the user's passphrase.
     assert [line.split(":")[0] for line in clone.changed_lines()] == ["+encryptionsalt"]
 
