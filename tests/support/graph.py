@@ -108,10 +108,8 @@ SNAPSHOTS: dict[str, Any] = {
 }
 """Settings with which snapshots are saved."""
 
-_WITHDRAWS: dict[str, Any] = {"image": "hashicorp/consul:1.22.7", "peer_silence_seconds": 60}
-
-PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}, **_WITHDRAWS}
-"""Settings with a peer that is watched. With a mesh, the cluster has a gateway."""
+PEERS: dict[str, Any] = {"peers": {"west": {"namespace": "west", "exports": ["web"]}}}
+"""Settings with a peer. With a mesh, the cluster has a gateway."""
 
 _COLLECTOR = '{"name": "collector", "socket_address": {"port_value": 4317}}'
 

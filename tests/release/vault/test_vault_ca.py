@@ -40,7 +40,7 @@ from tools import toolchain
 PAGE = PROJECT_DIR / "docs/how-to/addons/vault-ca.md"
 AUTH, ROLE, POLICY, ROOT, INTERMEDIATE, _, _ = re.findall("```sh\n(.*?)```", PAGE.read_text(), re.DOTALL)
 
-HOST = "vault.vault.svc"
+HOST = "vault-active.vault.svc"
 TLS = tls_secret("tls", HOST)
 VAULT_CA = settings_of(PAGE.name)["vaultCa"] | {"caCertificate": TLS["stringData"]["ca.crt"]}
 NAMING = Naming("consul", "consul")
@@ -71,7 +71,7 @@ class Vault:
         self.pod = pod("vault", command, labels={"app": "vault"}, env=variables, volumes=volumes)
         self.pod["spec"] |= {"serviceAccountName": "vault", "automountServiceAccountToken": True}
         secret = {"ca.pem": outputs["caCertificate"], "token": outputs["accessTokens"]["vault"]}
-        service = named("Service", "vault", spec={"selector": {"app": "vault"}, "ports": [{"port": 8200}]})
+        service = named("Service", "vault-active", spec={"selector": {"app": "vault"}, "ports": [{"port": 8200}]})
         objects = [
             named("Secret", "consul", stringData=secret),
             named("ConfigMap", "config", data={"vault.hcl": config}),

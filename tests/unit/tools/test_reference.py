@@ -137,6 +137,8 @@ def test_pulumi_yaml_declares_each_setting_with_a_valid_default() -> None:
     # The engine checks a type before the program runs, and its error does not name the value.
     assert {setting.get("type", "string") for setting in declared.values()} == {"string"}
     defaults = {key: setting["default"] for key, setting in declared.items() if "default" in setting}
+    # The program must know whether an image is set.
+    assert (defaults.pop("image"), defaults.pop("envoyImage")) == ("", "")
     settings = defaults | {"environment": "development", "storageClass": "fast"}
     assert Settings.model_validate_json(json.dumps(settings)) == Settings.model_validate(
         {"environment": "development", "storage_class": "fast"}

@@ -52,7 +52,7 @@ def test_a_private_key_is_refused_and_not_shown():
 
 
 def test_values_as_people_type_them_work_like_the_clean_form():
-    typed = {"address": " https://Vault.vault.svc:8200/", "rootPkiPath": "/connect-root/", "enabled": "True"}
+    typed = {"address": " https://Vault-Active.vault.svc:8200/", "rootPkiPath": "/connect-root/", "enabled": "True"}
     assert parse({"vaultCa": json.dumps(VAULT | typed)}).vault_ca == VaultCa.model_validate(VAULT)
 
 

@@ -210,7 +210,8 @@ def test_a_setting_moves_no_rule(changes: dict[str, Any]) -> None:
 def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, Any], callers: str) -> None:
     mesh = SHOP | {"mesh_namespaces": ("shop",), "register_pods": True}
     without = development(**mesh, peers={"west": where})
-    exporting = development(**mesh, peers={"west": where | {"exports": ["web"]}}, peer_silence_seconds=60)
+    watched = {"image": "hashicorp/consul:1.22.7", "peer_silence_seconds": 60}
+    exporting = development(**mesh, **watched, peers={"west": where | {"exports": ["web"]}})
     assert allowed(exporting) - allowed(without) == {
         f"{callers} -> mesh-gateway 20000",
         *(f"clients -> mesh-gateway {port}" for port in (20000, 20001)),
