@@ -49,10 +49,7 @@ def create_ui_route(cluster: Cluster, authority: Authority, opts: pulumi.Resourc
 
 
 def create_gke_health_check(cluster: Cluster, opts: pulumi.ResourceOptions) -> None:
-    """Give GKE's load balancer a path that answers with the status 200. By default it checks `/`, which redirects.
-
-    https://cloud.google.com/kubernetes-engine/docs/how-to/configure-gateway-resources#configure_health_check
-    """
+    """Give GKE's load balancer a path that answers with the status 200. By default it checks `/`, which redirects."""
     name, api = cluster.naming.ui_service, GKE_HEALTH_CHECKS
     check = {"type": "HTTPS", "httpsHealthCheck": {"port": HTTPS_PORT, "requestPath": "/v1/status/leader"}}
     spec = {"targetRef": {"group": "", "kind": "Service", "name": name}, "default": {"config": check}}
