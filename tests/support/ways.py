@@ -13,15 +13,7 @@ from urllib.parse import urlsplit
 from tests.support.consul import Consul
 from tests.support.stack import PROJECT_DIR, STACK_FRAME, Stack
 
-FLAGS = {
-    "--skip-preview": [],
-    "--continue-on-error": ["--continue-on-error"],
-    # Both leave out the record of the settings.
-    "--target": ["--target=**kubernetes:**"],
-    "--exclude": ["--exclude=**Stash::consul"],
-    "--refresh=false": ["--refresh=false"],
-}
-PLAN, AUTOMATION = "a saved plan", "the Automation API"
+AUTOMATION = "the Automation API"
 
 # The stack's program. With $ROLLOUT_LIMIT, Pulumi gives up on the agents earlier than after 10 minutes or more.
 PROGRAM = f"""
@@ -82,12 +74,9 @@ def save_plan(stack: Stack) -> list[str]:
 
 
 def failed_update(stack: Stack, way: str) -> str:
-    """Run an update that must fail, and return what it prints, in one line."""
-    if way == AUTOMATION:
-        result = automated(stack, "up")
-    else:
-        flags = save_plan(stack) if way == PLAN else FLAGS[way]
-        result = stack.pulumi("up", "--yes", "--skip-preview", *flags, check=False)
+    """Run an update that must fail, with a flag or as AUTOMATION. Return what it prints, in one line."""
+    update = ("up", "--yes", "--skip-preview", way)
+    result = automated(stack, "up") if way == AUTOMATION else stack.pulumi(*update, check=False)
     printed = " ".join((result.stdout + result.stderr).split())
     assert result.returncode != 0, printed
     assert not STACK_FRAME.search(printed), printed

@@ -13,7 +13,8 @@ from tests.support.ways import AUTOMATION, failed_update, nothing_lost
 TOO_LITTLE = {"requests": {"memory": "24Mi"}, "limits": {"memory": "24Mi"}}
 
 
-@pytest.mark.parametrize("way", ["--continue-on-error", "--target", AUTOMATION])
+# The target leaves out the record of the settings.
+@pytest.mark.parametrize("way", ["--continue-on-error", "--target=**kubernetes:**", AUTOMATION])
 def test_a_failed_pre_flight_check_loses_nothing(stack, consul, changed, way):
     outputs, agents = stack.outputs(), consul.uids()
     fault = {"serverReplicas": 5, "serverResources": TOO_LITTLE, "logLevel": "warn"}
