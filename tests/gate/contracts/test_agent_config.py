@@ -17,6 +17,7 @@ from tools import toolchain
 def test_consul_accepts_the_configuration(tmp_path: Path, role: str) -> None:
     sinks = dict.fromkeys(("statsd", "dogstatsd", "statsite"), "metrics:8125")
     settings = development(
+        image=toolchain.CONSUL_IMAGE,
         metrics_sinks=sinks,
         ui_metrics_url="http://metrics",
         log_json=True,
