@@ -1,0 +1,1 @@
+"""A recorded stack for each format of the state, and the program that records them."""
