@@ -14,7 +14,8 @@ from tests.support.stack import PROJECT_DIR, Stack
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/]{16,}={0,2}")
 _PRIVATE_KEY = re.compile(r"-----BEGIN ([A-Z ]*PRIVATE KEY)-----(.*?)-----END \1-----", re.DOTALL)
-_BCRYPT_HASH = re.compile(r"\$2a\$\d\d\$[./A-Za-z0-9]{53}")
+# A password's bcrypt hash, and a ServiceAccount's token. No preview reads them.
+_UNUSED_SECRET = re.compile(r"\$2a\$\d\d\$[./A-Za-z0-9]{53}|eyJ[\w-]+\.eyJ[\w-]+\.[\w-]+")
 _UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _PASSWORD_TYPE = "random:index/randomPassword:RandomPassword"  # noqa: S105 - a type
 
@@ -40,7 +41,7 @@ def save(number, stack):
         return f"<private key {keys.setdefault(body, len(keys))}>"
 
     def scrub(part):
-        return _replaced(_BCRYPT_HASH.sub("<hash>", _PRIVATE_KEY.sub(key_placeholder, part)), placeholders)
+        return _replaced(_UNUSED_SECRET.sub("<secret>", _PRIVATE_KEY.sub(key_placeholder, part)), placeholders)
 
     text = _edited(text, scrub)
     readable = decoded(text)
