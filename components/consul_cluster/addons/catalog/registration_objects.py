@@ -20,6 +20,7 @@ from consul_cluster.addons.syncs.program.services.name_owners import name_owners
 from consul_cluster.all_settings import Settings
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.engine.hooks import hooked, resource_hook
+from consul_cluster.engine.stack import is_connected
 from consul_cluster.kubernetes.platform import Api
 from consul_cluster.network.services import Services
 from consul_cluster.settings import SettingsError
@@ -130,8 +131,9 @@ def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:
     """Raise RunError if Kubernetes has answered a preview with the metadata of other objects, but not of the policy.
 
     If Kubernetes does not know a kind, the provider returns the inputs, which have no UID. This check needs no kubectl.
+    Without a cluster, it does so for every changed object, and the UIDs of the others come from the state.
     """
-    if policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
+    if is_connected() and policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
         raise SettingsError([settings.problem(api.setting, True, api.absence())._replace(allowed="")])
 
 
