@@ -29,7 +29,7 @@ def save(number, stack):
         if resource["type"] == _PASSWORD_TYPE
     }
     text, seed = json.dumps(resources), passwords["consul-acl"]
-    readable = decoded(text)
+    readable = _decoded(text)
     words = {"recovery", *re.findall(r"[\w-]+", readable)}
     present = set(re.findall(_UUID, readable))
     tokens = sorted(word for word in words if _token(seed, word) in present)
@@ -44,7 +44,7 @@ def save(number, stack):
         return _replaced(_UNUSED_SECRET.sub("<secret>", _PRIVATE_KEY.sub(key_placeholder, part)), placeholders)
 
     text = _edited(text, scrub)
-    readable = decoded(text)
+    readable = _decoded(text)
     public = re.findall(rf'"(?:uid|id|node_id)\W+({_UUID})', readable)
     assert not set(re.findall(_UUID, readable)) - set(public), "the state has a UUID that may be a token"
     assert not [each for each in ("PRIVATE KEY", "ciphertext", str(PROJECT_DIR), str(stack.folder)) if each in readable]
@@ -67,9 +67,9 @@ def restored(number, folder):
     return stack, values
 
 
-def decoded(text):
+def _decoded(text):
     """Return a text, followed by the texts that it contains in base64."""
-    return "\n".join([text, *(decoded(inner) for run in _BASE64.findall(text) if (inner := _decode(run)))])
+    return "\n".join([text, *(_decoded(inner) for run in _BASE64.findall(text) if (inner := _decode(run)))])
 
 
 def _file(number):
@@ -88,7 +88,7 @@ def _values(passwords, tokens):
     key = base64.b64encode(hashlib.sha256(passwords["consul-gossip"].encode()).digest()).decode()
     seed = passwords["consul-acl"]
     values = passwords | {"gossip key": key}
-    values |= {f"fingerprint of {name}": hashlib.sha256(each.encode()).hexdigest()[:32] for name, each in values.items()}
+    values |= {f"fingerprint of {name}": hashlib.sha256(values[name].encode()).hexdigest()[:32] for name in values}
     values |= {f"token {name}": _token(seed, name) for name in tokens}
     values |= {f"accessor {name}": _token(seed, f"{name}/accessor") for name in tokens}
     return {f"<{name}>": value for name, value in values.items()}
