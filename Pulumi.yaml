@@ -321,7 +321,7 @@ config:
     default: []
   connectNativeApi:
     type: string
-    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these versions if `meshNamespaces` or `chartNamespace` is set
+    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so with `meshNamespaces` or `chartNamespace`, `auto` closes it for these versions, and for `outsideAgents`, whose version is unknown
     default: auto
   envoyImage:
     type: string

@@ -25,6 +25,6 @@ def pytest_runtest_makereport(item):
     """Add the state of each Kubernetes among a test's fixtures to the report of its failure."""
     report = yield
     if report.failed:
-        clusters = {each.name: each for each in item.funcargs.values() if isinstance(each, LocalKubernetes)}
+        clusters = {value.name: value for value in item.funcargs.values() if isinstance(value, LocalKubernetes)}
         report.sections += [(f"Kubernetes {name}", diagnosis(cluster)) for name, cluster in clusters.items()]
     return report

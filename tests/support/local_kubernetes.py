@@ -24,10 +24,7 @@ def local_kubernetes(name: str, folder: Path, **options: Any) -> Generator[Local
     try:
         # A cluster looks for free ports before it uses them.
         with _one_at_a_time():
-            cluster.up(**options)
-        for part in CONSUL_IMAGE_PARTS:
-            cluster.load_image(toolchain.consul_image(part))
-        cluster.load_image(toolchain.python_image())
+            cluster.up(archives=[*map(toolchain.consul_image, CONSUL_IMAGE_PARTS), toolchain.python_image()], **options)
         yield cluster
     finally:
         cluster.down()

@@ -14,7 +14,8 @@ from tests.support.stack import Stack
 from tools.bench.figures import Figure
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
-# The later ones replace the pod of the killed leader. Kubernetes would delay its second restart by 10 s.
+# Keep "all servers deleted" after "leader killed": it resets the restart count, so Kubernetes does not delay the next
+# round's restart by 10 s.
 _MEASURED = (
     "leader deleted gracefully",
     "leader deleted by force",

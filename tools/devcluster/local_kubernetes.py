@@ -99,6 +99,7 @@ class LocalKubernetes:
                 self.progress.done(f"Cluster {self.name} is up already: {self._summary(fleet)}")
                 return
             Startup(fleet, self.kubectl, self.progress, archives).run()
+            self._label_images(fleet)
             self.progress.done(f"Cluster {self.name} is up: {self._summary(fleet)}")
 
     def down(self) -> None:
@@ -131,6 +132,9 @@ class LocalKubernetes:
         fleet = self.fleet
         with self.progress.step(f"Loading {archive.name}"), ThreadPoolExecutor() as pool:
             list(pool.map(partial(loaded_images.load, archive=archive), map(fleet.worker, fleet.nodes)))
+        self._label_images(fleet)
+
+    def _label_images(self, fleet: Fleet) -> None:
         if labels := loaded_images.labels(loaded_images.references(fleet.worker(fleet.nodes[0]))):
             self.kubectl.run("label", "nodes", "--all", "--overwrite", *labels)
 

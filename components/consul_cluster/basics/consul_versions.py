@@ -9,7 +9,10 @@ MAINTAINED = (2, 1)
 """The oldest minor version that gets security fixes."""
 
 PATCHED = (2, 1, 1)
-"""The oldest version that has the fixes of all advisories in docs/explanation/security.md."""
+"""The oldest version without a known vulnerability: docs/explanation/security.md, Advisories."""
+
+LAST_1_22 = "hashicorp/consul:1.22.7"
+"""The image for those who stay on Consul 1.22."""
 
 
 def dotted(version: tuple[int, ...]) -> str:

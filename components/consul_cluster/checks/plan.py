@@ -7,7 +7,7 @@ from typing import Any
 
 import pulumi
 
-from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.consul_versions import LAST_1_22, unmaintained_warning
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.kubectl import KubectlError, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
@@ -174,7 +174,7 @@ def _notes(declared: CoreSettings, settings: CoreSettings, facts: Facts) -> Iter
     if unanswered and facts.connected:
         yield not_checked(unanswered)
     if facts.local_images:
-        yield f"The stack uses what the local Kubernetes has: {' and '.join(facts.local_images.values())}"
+        yield f"The stack uses the images of the local Kubernetes: {', '.join(facts.local_images.values())}"
     if not declared.names_storage:
         yield described_storage(settings)
     if settings.production and settings.storage_class and (deletable := deletable_volumes(facts.objects)):
@@ -192,11 +192,12 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
         )
     if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
         yield warning
-    if "image" not in settings.model_fields_set and update.confirmed.image not in ("", settings.image):
+    # The earliest format of the state has no image.
+    if "image" not in settings.model_fields_set and update.healthy and update.confirmed.image != settings.image:
         yield (
-            f"Consul is upgraded from {update.confirmed.image} to the default, {settings.image}. There is no way back "
-            "without a snapshot, so save one first: consul-cluster snapshot STACK FILE. To stay, set image to "
-            f"{update.confirmed.image}"
+            f"Consul is upgraded to the default, {settings.image}. You can return to the old version only from a "
+            "snapshot, so save one first: consul-cluster snapshot STACK FILE. To stay, set image to "
+            f"{update.confirmed.image or LAST_1_22}"
         )
     yield from expiring_cas(given, facts.now + timedelta(hours=settings.certificate_renewal_hours))
     if settings.allow_degraded:

@@ -53,8 +53,8 @@ def way_to_ui(naming: Naming, settings: CoreSettings, obstacle: str, context: st
         lines.append(f"This command shows whether the Gateway has accepted the route: {describe}")
     if obstacle and settings.ingress_namespace and not settings.ingress_is_local:
         lines.append(
-            f"Only pods in the namespace {settings.ingress_namespace} may connect to the servers. If the {entrance} "
-            "has no such pods, as on GKE or with Cilium, remove ingressNamespace"
+            f"Only pods in the namespace {settings.ingress_namespace} may reach the web UI. If the requests do not "
+            "come from such pods, as on GKE or with Cilium, remove ingressNamespace"
         )
     if settings.exposes_ui_service:
         lines.append(

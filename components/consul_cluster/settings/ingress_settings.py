@@ -76,9 +76,9 @@ class IngressSettings(Topic):
         OptionalLabel,
         Setting(
             purpose="The namespace of the ingress controller's pods, which may connect to the servers' HTTPS port",
-            allowed="a namespace name, or empty if the requests come from no pod network, as with the host network, "
-            "GKE's load balancer or Cilium's proxy: any caller may then reach the servers' HTTPS port, unless "
-            "nodeAddresses is set",
+            allowed="a namespace name, or empty if the requests do not come from the pod network, as with the host "
+            "network, GKE's load balancer or Cilium's proxy: any caller may then reach the servers' HTTPS port, "
+            "unless nodeAddresses is set",
             change=IN_PLACE,
         ),
     ] = ""

@@ -6,6 +6,7 @@ import pytest
 
 from tests.support.certificates import now, outdated, served, shorten
 from tests.support.consul import Consul, wait_for
+from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, INSIDE, pod, running
 from tests.support.releases import FORMATS, extracted
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION
@@ -45,6 +46,8 @@ def consul(stack):
 def test_one_update_replaces_nothing_and_loses_nothing(stack, consul):
     assert consul.member("consul-0").address == consul.address("consul-0")
     consul.consul("kv", "put", "before", "upgrade")
+    # The changelog's first step.
+    consul_cluster(stack, "snapshot", stack.name, stack.folder / "before.snap")
     kept = stack.urns()
     claims = {claim["metadata"]["uid"] for claim in consul.objects("persistentvolumeclaims")}
 

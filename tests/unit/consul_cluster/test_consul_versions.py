@@ -1,5 +1,6 @@
 """What depends on the version of Consul: warnings, closed routes, limits, and the Envoys that it accepts."""
 
+import re
 from typing import Any
 
 import pytest
@@ -19,6 +20,7 @@ from tests.support.plans import facts_of, healthy_state, observed_plan
 
 NAMING = Naming("consul", "consul")
 MESH: dict[str, Any] = {"client_namespaces": ("shop",), "mesh_namespaces": ("shop",), "register_pods": True}
+OUTSIDE = {"server_addresses": ("10.0.8.1", "10.0.8.2", "10.0.8.3"), "outside_agents": {"vm": "10.0.9.5"}}
 DIGEST = f"hashicorp/consul@sha256:{'0' * 64}"
 
 
@@ -59,6 +61,7 @@ def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
     [
         ({}, False),
         (MESH, False),
+        (MESH | OUTSIDE, True),
         ({"chart_namespace": "gateways", "image": consul("1.22.7")}, True),
         (MESH | {"image": DIGEST}, True),
         (MESH | {"image": consul("2.0.4")}, True),
@@ -67,11 +70,11 @@ def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
     ],
 )
 def test_all_agents_close_the_api_with_the_keys(changes: dict[str, Any], closed: bool) -> None:
-    outside = {"server_addresses": ("10.0.8.1", "10.0.8.2", "10.0.8.3"), "outside_agents": {"vm": "10.0.9.5"}}
-    settings = development(**changes, **outside)
+    settings = development(**changes)
     expected = {"block_endpoints": ["/v1/agent/connect/"]} if closed else None
     assert of_both_roles(settings, "http_config") == expected
-    assert outside_config(settings, "vm", "key", "token", added(settings).agent_config).get("http_config") == expected
+    if settings.outside_agents:
+        assert outside_config(settings, "vm", "key", "token", added(settings).agent_config)["http_config"] == expected
 
 
 @pytest.mark.parametrize(("tag", "grpc"), [("2.0.2", None), ("2.0.3", 200), ("2.1.1", 200)])
@@ -145,15 +148,19 @@ def test_only_an_older_consul_withdraws_the_instances_of_a_silent_peer(image):
 
 
 @pytest.mark.parametrize(
-    ("running", "config", "warned"),
-    [("1.22.7", {"image": ""}, True), ("1.22.7", {"image": consul("2.1.1")}, False), ("2.1.1", {}, False)],
+    ("running", "config", "stay"),
+    [
+        (consul("1.22.6"), {"image": ""}, [consul("1.22.6")]),
+        ("", {}, [consul("1.22.7")]),
+        (consul("1.22.7"), {"image": consul("2.1.1")}, []),
+        (consul("2.1.1"), {}, []),
+    ],
 )
-def test_an_upgrade_that_follows_the_default_says_how_to_stay(running, config, warned):
-    nodes = {"storageNodes": '["a", "b", "c"]'}
-    settings = Settings.parse({"environment": "development", **nodes, **config})
-    state = healthy_state(settings.model_copy(update={"image": consul(running)}))
+def test_an_upgrade_that_follows_the_default_says_how_to_stay(running, config, stay):
+    settings = Settings.parse({"environment": "development", "storageNodes": '["a", "b", "c"]', **config})
+    state = healthy_state(settings.model_copy(update={"image": running}))
     warnings = decide(settings, facts_of(settings, state)).warnings
-    assert any(each.endswith(f"To stay, set image to {consul(running)}") for each in warnings) is warned
+    assert re.findall(r"To stay, set image to (\S+)", "\n".join(warnings)) == stay
 
 
 LOCAL = Node("a", {"image.consul-cluster/consul": "1.22.7", "image.consul-cluster/envoy": "v1.39.3"})

@@ -131,7 +131,7 @@ def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:
     """Raise RunError if Kubernetes has answered a preview with the metadata of other objects, but not of the policy.
 
     If Kubernetes does not know a kind, the provider returns the inputs, which have no UID. This check needs no kubectl.
-    Without a cluster, it does so for every changed object, and the UIDs of the others come from the state.
+    Without a cluster, the provider returns the inputs of every changed object, so the check is skipped.
     """
     if is_connected() and policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
         raise SettingsError([settings.problem(api.setting, True, api.absence())._replace(allowed="")])

@@ -62,8 +62,8 @@ class MeshSettings(ChartSettings, CatalogSettings):
         Literal["auto", "closed", "open"],
         Setting(
             purpose="Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. "
-            "Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these "
-            "versions if `meshNamespaces` or `chartNamespace` is set",
+            "Before version 2.1, Consul gives the mesh's private keys to anybody there, so with `meshNamespaces` or "
+            "`chartNamespace`, `auto` closes it for these versions, and for `outsideAgents`, whose version is unknown",
             allowed="auto, closed or open",
             change=ROLLING_UPDATE,
         ),
@@ -106,8 +106,12 @@ class MeshSettings(ChartSettings, CatalogSettings):
 
     @property
     def would_expose_keys(self) -> bool:
-        """Return whether that API would give the keys of a mesh to anybody. An unknown version counts as old."""
-        return bool(self.mesh_namespaces or self.chart_namespace) and tag_version(self.image) < _GUARDS_KEYS
+        """Return whether that API would give the keys of a mesh to anybody.
+
+        An unknown version counts as old, and so does that of an agent outside Kubernetes.
+        """
+        may_be_old = tag_version(self.image) < _GUARDS_KEYS or bool(self.outside_agents)
+        return bool(self.mesh_namespaces or self.chart_namespace) and may_be_old
 
     def doubtful(self) -> Iterator[Problem]:
         """Yield the values that may not be what somebody meant, also an Envoy that is too old."""

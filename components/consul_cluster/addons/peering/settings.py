@@ -9,6 +9,7 @@ from consul_cluster.addons.config_entries.names import EXPORTS, RESOLVER, value_
 from consul_cluster.addons.config_entries.settings import EntrySettings, ServiceOrAll
 from consul_cluster.addons.mesh.settings import MeshSettings
 from consul_cluster.addons.monitoring.settings import MonitoringSettings
+from consul_cluster.basics.consul_versions import LAST_1_22
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings.network_settings import AddressRanges
@@ -24,7 +25,8 @@ _MOST_PEERS = 100
 # The watch looks every 5 s.
 _LEAST_SILENCE_SECONDS = 10
 
-# From this version on, nothing may change what a peer has exported: https://github.com/hashicorp/consul/pull/24185
+# Consul 2.1.1 refuses changes to what a peer has exported, and the tag 2.1 may be that version:
+# https://github.com/hashicorp/consul/pull/24185
 _PROTECTS_IMPORTS = (2, 1)
 
 _NOT_FROM_PEERS = only(
@@ -127,8 +129,8 @@ class PeerSettings(MonitoringSettings, EntrySettings, MeshSettings):
             yield Conflict(["peers"], reason, value=NOT_SHOWN)
         if self.peers and self.peer_silence_seconds and not () < tag_version(self.image) < _PROTECTS_IMPORTS:
             reason = (
-                "from version 2.1 on, Consul lets nobody change the instances of a peer. Remove peerSilenceSeconds, or "
-                "set image to a tag with an older version, such as hashicorp/consul:1.22.7"
+                "Consul 2.1.1 refuses changes to the instances of a peer, so the tag of image must have a version "
+                f"before 2.1. Remove peerSilenceSeconds; or, if the cluster still runs 1.22, set image to {LAST_1_22}"
             )
             yield Conflict(["peer_silence_seconds"], reason)
         for stanza in ("connect", "peering") if self.peers else ():

@@ -68,7 +68,7 @@ def restore(
 
 def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:
     """Yield a message for each server that the restore has deadlocked (agents/README.md, Deadlocks in Consul)."""
-    if tag_version(cluster.record.get("image", "")) >= _WITHOUT_DEADLOCK:
+    if tag_version(cluster.confirmed.image) >= _WITHOUT_DEADLOCK:
         return
     for pod in server.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
         # A server that does not run gets the data when it starts.

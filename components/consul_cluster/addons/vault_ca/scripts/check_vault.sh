@@ -25,8 +25,8 @@ call_vault() {
         curl --silent --show-error --fail-with-body --location --noproxy '*' --max-time 10 --header @- "$@" 2>&1; } 3<&0
 }
 
-# `give_up ANSWER LINE…`: refuse with these lines if Vault has refused a request. Other errors may pass, and so may the
-# status 412 of a standby that lags, and 429 of a rate limit.
+# `give_up ANSWER LINE…`: refuse with these lines if Vault has refused a request. Other errors can be temporary, as can
+# the status 412 of a standby that lags, and 429 of a rate limit.
 give_up() {
     local answer="$1"
     shift

@@ -75,7 +75,7 @@ def steps(node: str, wanted: Sequence[Instance] | Problem, live: Entries, owners
         # Consul 2 refuses another name for an ID that the catalog has when the transaction begins.
         *([_delete_instance(node, old)] for old in renamed),
         *([Step()] if renamed else []),
-        *filter(None, (_update(node, each, staying.get(each.id)) for each in wanted)),
+        *filter(None, (_update(node, instance, staying.get(instance.id)) for instance in wanted)),
         *([_delete_instance(node, live.instances[each])] for each in sorted(gone)),
     ]
 
