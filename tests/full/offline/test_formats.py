@@ -9,6 +9,8 @@ from tests.support.releases import FORMATS
 
 # These have no data and no key of their own, and cannot change in place.
 RENEWED_KINDS = {"Job", "CertRequest", "LocallySignedCert"}
+# The provider replaces a ConfigMap whose data changes. These follow from the settings, and no pod mounts them.
+RENEWED_CONFIG_MAPS = {"consul-alerts", "consul-dashboard", "consul-registration"}
 
 
 def is_disposable(resource):
@@ -16,10 +18,10 @@ def is_disposable(resource):
     kind, name = resource["type"].rpartition(":")[2], resource["urn"].rpartition("::")[2]
     if kind not in ("ConfigMap", "Secret"):
         return kind in RENEWED_KINDS
-    # Pods change over to an object with a new generated name. Only Prometheus and Grafana read the other two.
+    # Pods change over to an object with a new generated name.
     generated = resource["inputs"]["metadata"].get("annotations", {}).get("pulumi.com/autonamed") == "true"
     # The data of consul-management changes only with the management token.
-    return name in ("consul-alerts", "consul-dashboard") or (generated and name != "consul-management")
+    return name in RENEWED_CONFIG_MAPS or (generated and name != "consul-management")
 
 
 @pytest.mark.parametrize("number", FORMATS)
