@@ -79,7 +79,7 @@ def observe(
 ) -> Facts:
     """Return the facts about the cluster of a component with these options. `contribute` is that of the add-ons."""
     require_engine()
-    return _observe(name, settings, *own_state(Naming(name, settings.namespace), read_state(), opts), contribute)
+    return _observe(name, settings, *own_state(Naming(name, settings.namespace), read_state(), opts), contribute, {})
 
 
 def _observe(
@@ -88,6 +88,7 @@ def _observe(
     state: State,
     opts: pulumi.ResourceOptions,
     contribute: Callable[[Naming, S, Update], Contribution],
+    known: Mapping[Question, Any],
 ) -> Facts:
     naming, connected = Naming(name, settings.namespace), is_connected()
     update = update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=connected)
@@ -105,11 +106,11 @@ def _observe(
     own = Question("the cluster's volumes and addresses", _objects, (naming,)) if update.healthy else None
     needs_lock = settings.lock_enabled and LOCK_TYPE not in update.types
     lock = Question("permission for the lock", lock_obstacle, (naming,)) if needs_lock else None
-    answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts)
+    answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts, known)
     offered = Platform(*(question and answers[question] for question in platform))
     if images := local_images(settings, offered):
-        # The questions depend on the images.
-        facts = _observe(name, settings.model_copy(update=images), state, opts, contribute)
+        # Some questions depend on the images.
+        facts = _observe(name, settings.model_copy(update=images), state, opts, contribute, answers)
         return replace(facts, local_images=images)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     # Another namespace has its own refusal.
@@ -133,8 +134,10 @@ def _observe(
     )
 
 
-def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[Question, Any]:
-    """Ask the provider's cluster all questions at the same time."""
+def _ask(
+    questions: Collection[Question], opts: pulumi.ResourceOptions, known: Mapping[Question, Any]
+) -> dict[Question, Any]:
+    """Ask the provider's cluster all questions at the same time, except those whose answers are `known`."""
     try:
         kubectl = result_of(kubectl_of(opts))
     except KubectlError as error:
@@ -142,6 +145,8 @@ def _ask(questions: Collection[Question], opts: pulumi.ResourceOptions) -> dict[
     start = time.monotonic()
 
     def ask(question: Question) -> Any:
+        if question in known:
+            return known[question]
         return answer(question.ask, *question.arguments, replace(kubectl, start=start, seconds=question.seconds))
 
     with ThreadPoolExecutor(_MOST_PROCESSES) as pool:
