@@ -2,7 +2,7 @@
 
 import fcntl
 import os
-from collections.abc import Generator
+from collections.abc import Generator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
@@ -39,6 +39,14 @@ def _one_at_a_time() -> Generator[None]:
         yield
     finally:
         os.close(folder)
+
+
+def created_stack(cluster: LocalKubernetes, folder: Path, settings: Mapping[str, Any]) -> Stack:
+    """Return a new stack with these settings, after its first update."""
+    stack = Stack(folder, kubeconfig=cluster.kubeconfig)
+    stack.configure(settings)
+    stack.up()
+    return stack
 
 
 def check_rolling_update(stack: Stack, consul: Consul, **changes: Any) -> None:

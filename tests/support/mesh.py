@@ -13,6 +13,7 @@ from consul_cluster.addons.mesh.names import ENVOY_REFUSALS
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.pods import IDLE, pod, restricted_namespace, running
+from tests.support.services import apply
 from tests.support.stack import PROJECT_DIR
 from tools import toolchain
 from tools.devcluster.local_kubernetes import LocalKubernetes
@@ -183,10 +184,6 @@ def running_example(namespace: Consul, path: str) -> Generator[None]:
 def example(path: str) -> list[dict[str, Any]]:
     """Return the objects in a file below examples/."""
     return [*yaml.safe_load_all((EXAMPLES.parent / path).read_text())]
-
-
-def apply(namespace: Consul, *objects: dict[str, Any]) -> None:
-    namespace.kubectl("apply", "--filename=-", stdin=json.dumps({"apiVersion": "v1", "kind": "List", "items": objects}))
 
 
 def start(namespace: Consul, *objects: dict[str, Any]) -> None:

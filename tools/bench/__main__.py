@@ -8,7 +8,7 @@ from typing import Annotated
 import typer
 from rich.console import Console
 
-from tools import toolchain
+from tests.support.local_kubernetes import local_kubernetes
 from tools.bench import (
     bring_up,
     capacity,
@@ -24,7 +24,6 @@ from tools.bench import (
     synced_services,
 )
 from tools.bench.figures import Figure, table
-from tools.devcluster.local_kubernetes import LocalKubernetes
 
 
 class Part(StrEnum):
@@ -71,18 +70,12 @@ def main(
             figures[Part.SCORES] = scores.measure(Path(folder) / "scores", console)
         if Part.MAKE in parts:
             figures[Part.MAKE] = make_up.measure(Path(folder) / "make", cold, console)
-        cluster = LocalKubernetes(name="bench", state=Path(folder) / "devcluster")
-        try:
-            cluster.up()
-            cluster.load_image(toolchain.consul_image())
-            cluster.load_image(toolchain.python_image())
+        with local_kubernetes("bench", Path(folder) / "devcluster") as cluster:
             for part, measure in _ON_A_CLUSTER.items():
                 if part in parts:
                     for figure in measure(Path(folder) / part, cluster, rounds, console):
                         console.print(*filter(None, figure.row()), sep=" | ", soft_wrap=True)
                         figures.setdefault(part, []).append(figure)
-        finally:
-            cluster.down()
     for part, measured in figures.items():
         print(f"\nPart `{part}`:\n\n{table(measured)}")
 

@@ -14,9 +14,9 @@ from tests.full.access.s3 import SNAPSHOTS, start_s3
 from tests.support.applications import WEB_SERVER, account
 from tests.support.consul import Consul
 from tests.support.fixtures import apps, cluster, consul
+from tests.support.local_kubernetes import created_stack
 from tests.support.pods import IDLE, pod, restricted_namespace, running
 from tests.support.settings import E2E_DEVELOPMENT
-from tests.support.stack import Stack
 
 # The CRDs of the Prometheus Operator.
 DEFINITIONS = Path(__file__).parents[2] / "support" / "prometheus_operator.yaml"
@@ -58,10 +58,7 @@ def database(cluster):
 def stack(cluster, database, tmp_path_factory):
     cluster.kubectl.apply_files([DEFINITIONS])
     cluster.kubectl.run("wait", "--for=condition=Established", f"--filename={DEFINITIONS}")
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(SETTINGS | {"checkAddresses": [f"{database}/32"]})
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("stack"), SETTINGS | {"checkAddresses": [f"{database}/32"]})
 
 
 def namespace(stack, name):

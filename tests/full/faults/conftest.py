@@ -6,13 +6,10 @@ Clients crash only in the last file, because the health check of a later update 
 import pytest
 
 from tests.support.fixtures import apps, cluster, consul
+from tests.support.local_kubernetes import created_stack
 from tests.support.settings import E2E_DEVELOPMENT, REGISTERING
-from tests.support.stack import Stack
 
 
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(E2E_DEVELOPMENT | REGISTERING)
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("stack"), E2E_DEVELOPMENT | REGISTERING)

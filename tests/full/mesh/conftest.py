@@ -7,6 +7,7 @@ import yaml
 
 from tests.support.consul import Consul
 from tests.support.fixtures import cluster, consul
+from tests.support.local_kubernetes import created_stack
 from tests.support.mesh import STORES, entries_of, prepare
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import PROJECT_DIR, Stack
@@ -45,11 +46,10 @@ def stack(cluster, tmp_path_factory):
     prepare(cluster)
     prefer_enforcers(cluster)
     cluster.load_image(toolchain.consul_image("consul-nft-image"))
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     http = {"Kind": "service-defaults", "Name": "http-store", "Protocol": "http"}
-    stack.configure(SETTINGS | {"configEntries": [http, *entries_of_the_manual()]})
-    stack.up()
-    return stack
+    return created_stack(
+        cluster, tmp_path_factory.mktemp("stack"), SETTINGS | {"configEntries": [http, *entries_of_the_manual()]}
+    )
 
 
 @pytest.fixture(scope="package")

@@ -14,7 +14,6 @@ from tests.support.consul import wait_for
 from tests.support.mesh import (
     CURL,
     allowing,
-    apply,
     call,
     example,
     one_of,
@@ -25,6 +24,7 @@ from tests.support.mesh import (
     wait_for_event,
 )
 from tests.support.pods import IDLE, pod, restricted_namespace
+from tests.support.services import apply
 from tests.support.sites import explained
 from tools import toolchain
 

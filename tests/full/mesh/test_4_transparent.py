@@ -8,8 +8,9 @@ import pytest
 from consul_cluster.addons.mesh.names import REDIRECT
 from tests.support.applications import account, application
 from tests.support.consul import wait_for
-from tests.support.mesh import CURL, allowing, apply, call, entries_of, example, one_of, rules, service_of, start
+from tests.support.mesh import CURL, allowing, call, entries_of, example, one_of, rules, service_of, start
 from tests.support.pods import IDLE, running
+from tests.support.services import apply
 from tests.support.sites import explained, http_probe, site
 from tools.toolchain.parts import CONSUL_NFT_IMAGE
 

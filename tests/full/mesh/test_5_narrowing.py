@@ -5,8 +5,9 @@ from collections import Counter
 
 from tests.support.applications import account, application
 from tests.support.consul import wait_for
-from tests.support.mesh import allowing, apply, rules, start
+from tests.support.mesh import allowing, rules, start
 from tests.support.pods import IDLE
+from tests.support.services import apply
 from tests.support.sites import site
 
 HTTP = {"Kind": "service-defaults", "Name": "web", "Protocol": "http"}

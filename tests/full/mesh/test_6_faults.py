@@ -13,7 +13,6 @@ from tests.support.consul import server_names, wait_for
 from tests.support.faults import Scene
 from tests.support.mesh import (
     STORES,
-    apply,
     call,
     example,
     healthy_proxies,
@@ -26,6 +25,7 @@ from tests.support.mesh import (
 )
 from tests.support.mesh_changes import callers_server, each_killed_as_leader
 from tests.support.pods import IDLE, running
+from tests.support.services import apply
 from tests.support.sites import site
 from tools.devcluster import faults
 

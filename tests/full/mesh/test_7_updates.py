@@ -7,9 +7,10 @@ from consul_cluster.addons.catalog.admission import pod_additions
 from consul_cluster.basics.image_references import tag_version
 from tests.support.applications import account, application, workload
 from tests.support.consul import wait_for
-from tests.support.mesh import CURL, allowing, apply, pods_of_syncs, rules, wait_for_event
+from tests.support.mesh import CURL, allowing, pods_of_syncs, rules, wait_for_event
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, running
+from tests.support.services import apply
 from tests.support.settings import E2E_NAMESPACE
 from tools import toolchain
 

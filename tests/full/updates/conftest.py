@@ -4,6 +4,7 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.fixtures import cluster
+from tests.support.local_kubernetes import created_stack
 from tests.support.settings import E2E_DEVELOPMENT
 from tests.support.stack import Stack
 from tests.support.ways import project_with
@@ -35,8 +36,9 @@ def changed(stack):
 @pytest.fixture(scope="package")
 def small(cluster, tmp_path_factory):
     """Return a stack with one server and one client."""
-    stack = Stack(tmp_path_factory.mktemp("small"), kubeconfig=cluster.kubeconfig)
     place = {"namespace": "small", "ingressHost": "small.localhost", "storageNodes": ["node-1"]}
-    stack.configure(E2E_DEVELOPMENT | place | {"serverReplicas": 1, "clientReplicas": 1, "clientNamespaces": []})
-    stack.up()
-    return stack
+    return created_stack(
+        cluster,
+        tmp_path_factory.mktemp("small"),
+        E2E_DEVELOPMENT | place | {"serverReplicas": 1, "clientReplicas": 1, "clientNamespaces": []},
+    )

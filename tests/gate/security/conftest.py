@@ -4,9 +4,9 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.fixtures import cluster, insider
+from tests.support.local_kubernetes import created_stack
 from tests.support.mesh import caller_and_stores, prepare, with_mesh
 from tests.support.settings import E2E_DEVELOPMENT, E2E_NAMESPACE
-from tests.support.stack import Stack
 
 SETTINGS = with_mesh(E2E_DEVELOPMENT, db=["web", "batch", "report"], web=["edge"]) | {
     "accessTokens": {"vault": {"keys": {"vault/": "write"}}},
@@ -18,10 +18,7 @@ SETTINGS = with_mesh(E2E_DEVELOPMENT, db=["web", "batch", "report"], web=["edge"
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
     prepare(cluster)
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(SETTINGS | {"ingressPort": cluster.https_port})
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("stack"), SETTINGS | {"ingressPort": cluster.https_port})
 
 
 @pytest.fixture(scope="package")

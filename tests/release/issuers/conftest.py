@@ -3,9 +3,9 @@
 import pytest
 
 from tests.support.fixtures import cluster, consul
+from tests.support.local_kubernetes import created_stack
 from tests.support.own_ca import own_ca
 from tests.support.settings import E2E_NAMESPACE
-from tests.support.stack import Stack
 from tools.devcluster.addons import CERT_MANAGER_NAMESPACE
 
 ISSUER = "consul-ca"
@@ -33,8 +33,9 @@ def own(cluster):
 
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
     nodes = ["node-1", "node-2", "node-3"]
-    stack.configure({"environment": "development", "namespace": E2E_NAMESPACE, "storageNodes": nodes})
-    stack.up()
-    return stack
+    return created_stack(
+        cluster,
+        tmp_path_factory.mktemp("stack"),
+        {"environment": "development", "namespace": E2E_NAMESPACE, "storageNodes": nodes},
+    )

@@ -3,13 +3,10 @@
 import pytest
 
 from tests.support.fixtures import cluster, consul
+from tests.support.local_kubernetes import created_stack
 from tests.support.settings import E2E_DEVELOPMENT
-from tests.support.stack import Stack
 
 
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(E2E_DEVELOPMENT)
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("stack"), E2E_DEVELOPMENT)

@@ -3,17 +3,14 @@
 import pytest
 
 from tests.support.fixtures import cluster
+from tests.support.local_kubernetes import created_stack
 from tests.support.program_pages import all_settings
 from tests.support.programs import WEB_NAMESPACE
-from tests.support.stack import Stack
 
 
 @pytest.fixture(scope="package")
 def stack(cluster, tmp_path_factory):
     """Return a stack with the settings of all pages, in the namespace that the pages name."""
-    stack = Stack(tmp_path_factory.mktemp("programs"), kubeconfig=cluster.kubeconfig)
     settings = all_settings() | {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"]}
     settings["clientNamespaces"].append(WEB_NAMESPACE)
-    stack.configure(settings)
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("programs"), settings)

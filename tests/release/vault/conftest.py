@@ -4,9 +4,9 @@ import pytest
 
 from tests.support.consul import Consul
 from tests.support.fixtures import cluster
+from tests.support.local_kubernetes import created_stack
 from tests.support.mesh import caller_and_stores, prepare, wait_for_answers, with_mesh
 from tests.support.program_pages import Page
-from tests.support.stack import Stack
 
 # With two clients, Vault keeps its storage while one restarts.
 SETTINGS = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"], "clientReplicas": 2}
@@ -19,10 +19,7 @@ def mesh(cluster):
 
 @pytest.fixture(scope="package")
 def stack(cluster, mesh, tmp_path_factory):
-    stack = Stack(tmp_path_factory.mktemp("stack"), kubeconfig=cluster.kubeconfig)
-    stack.configure(with_mesh(SETTINGS | Page("vault").settings))
-    stack.up()
-    return stack
+    return created_stack(cluster, tmp_path_factory.mktemp("stack"), with_mesh(SETTINGS | Page("vault").settings))
 
 
 @pytest.fixture
