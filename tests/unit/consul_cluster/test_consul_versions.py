@@ -61,7 +61,11 @@ def test_an_outdated_patch_release_is_not_called_unmaintained() -> None:
     [
         ({}, False),
         (MESH, False),
-        (MESH | OUTSIDE, True),
+        (OUTSIDE, False),
+        (OUTSIDE | MESH, True),
+        (OUTSIDE | {"chart_namespace": "gateways"}, True),
+        (OUTSIDE | MESH | {"connect_native_api": "open"}, False),
+        (OUTSIDE | {"connect_native_api": "closed"}, True),
         ({"chart_namespace": "gateways", "image": consul("1.22.7")}, True),
         (MESH | {"image": DIGEST}, True),
         (MESH | {"image": consul("2.0.4")}, True),
@@ -74,7 +78,8 @@ def test_all_agents_close_the_api_with_the_keys(changes: dict[str, Any], closed:
     expected = {"block_endpoints": ["/v1/agent/connect/"]} if closed else None
     assert of_both_roles(settings, "http_config") == expected
     if settings.outside_agents:
-        assert outside_config(settings, "vm", "key", "token", added(settings).agent_config)["http_config"] == expected
+        config = outside_config(settings, "vm", "key", "token", added(settings).agent_config)
+        assert config.get("http_config") == expected
 
 
 @pytest.mark.parametrize(("tag", "grpc"), [("2.0.2", None), ("2.0.3", 200), ("2.1.1", 200)])
