@@ -15,6 +15,9 @@ def as_config(settings: Mapping[str, Any]) -> dict[str, str]:
 
 E2E_NAMESPACE = "e2e"
 
+LATER_PATCH = f"{toolchain.CONSUL_IMAGE.rpartition(':')[2].rpartition('.')[0]}.99"
+"""A version of Consul to which the tests' version could be upgraded, and that has no image."""
+
 E2E_DEVELOPMENT: dict[str, Any] = {
     "environment": "development",
     "namespace": E2E_NAMESPACE,

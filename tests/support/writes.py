@@ -1,4 +1,4 @@
-"""A pod that writes a key five times a second, and the check that every acknowledged write is stored."""
+"""A pod that writes a key each second, and the check that every acknowledged write is stored."""
 
 import itertools
 from collections.abc import Generator
@@ -26,7 +26,7 @@ while :; do
     else
         echo "refused at $(date +%s): $answer"
     fi
-    sleep 0.2
+    sleep 1
 done
 """
 

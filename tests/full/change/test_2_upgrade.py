@@ -22,7 +22,9 @@ def test_the_upgrade_restarts_one_server_at_a_time(upgrade, consul):
 
 def test_the_upgrade_keeps_keys_tokens_and_volumes(upgrade, stack, consul):
     assert consul.consul("kv", "get", "previous/version") == "kept\n"
-    assert [name for name, value in upgrade.outputs.items() if stack.outputs()[name] != value] == ["image"]
+    changed = {name for name, value in upgrade.outputs.items() if stack.outputs()[name] != value}
+    # The agents' configuration depends on the version of Consul.
+    assert changed - {"configMapName"} == {"image"}
     assert upgrade.urns <= stack.urns()
     assert upgrade.lasting_objects <= consul.lasting_objects()
     stack.preview("--expect-no-changes")

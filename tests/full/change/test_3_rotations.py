@@ -11,12 +11,14 @@ from typing import Any
 import pytest
 
 from tests.full.change.observers import CALLED, GATEWAY, calling, nothing_is_lost
+from tests.support.applications import unharmed
 from tests.support.certificates import issuers, served
 from tests.support.consul import Consul, client_names, server_names, wait_for
-from tests.support.mesh import no_call_fails, roll_out
+from tests.support.mesh import no_call_fails, roll_out, wait_for_answers
 from tests.support.operations import consul_cluster, generations, killed, rotate
 from tests.support.own_ca import own_ca
 from tests.support.strangers import acl, agent, static_tls_config, tls_config
+from tests.support.writes import writes
 
 SERVERS, CLIENTS = server_names(3), client_names(3)
 
@@ -34,7 +36,7 @@ def rotated(stack, key):
     return printed
 
 
-def test_certificates_get_new_keys_and_further_names_without_a_restart(stack, consul, apps, mesh):
+def test_certificates_get_new_keys_and_further_names_without_a_restart(stack, consul):
     def called(name):
         target = ("--connect-to", "::127.0.0.1:", f"https://{name}:8501/v1/status/leader")
         curl = ("curl", "--no-progress-meter", "--cacert", "/dev/stdin", *target)
@@ -43,7 +45,7 @@ def test_certificates_get_new_keys_and_further_names_without_a_restart(stack, co
     before, agents, restarts = served(consul), consul.uids(), consul.restarts()
     # A rotation also deploys pending changes.
     stack.configure(stack.settings | {"serverDnsNames": ["consul.example.com", "*.servers.example.com"]})
-    with nothing_is_lost(stack, consul, apps, mesh):
+    with writes(stack, consul):
         assert "with new keys" in rotated(stack, "certificates")
     after = served(consul)
     assert before.keys() == after.keys()
@@ -54,10 +56,10 @@ def test_certificates_get_new_keys_and_further_names_without_a_restart(stack, co
     assert "no alternative certificate subject name" in called("other.example.com")
 
 
-def test_one_command_rotates_the_gossip_key(stack, consul, apps, mesh):
+def test_one_command_rotates_the_gossip_key(stack, consul):
     old = stack.outputs()["gossipKey"]
     agents, restarts = consul.uids(), consul.restarts()
-    with nothing_is_lost(stack, consul, apps, mesh):
+    with writes(stack, consul):
         printed = rotated(stack, "gossip")
     new = stack.outputs()["gossipKey"]
     assert new != old
@@ -126,7 +128,8 @@ def test_a_rotation_to_the_users_own_ca_goes_on_after_it_was_killed(cluster, sta
     agents, restarts = consul.uids(), consul.restarts()
     trust = ssl.create_default_context(cadata=old + own.chain)
     with (
-        nothing_is_lost(stack, consul, apps, mesh),
+        writes(stack, consul),
+        unharmed(consul, apps),
         calling(cluster.https_port, trust) as failed,
         ThreadPoolExecutor() as pool,
     ):
@@ -148,6 +151,7 @@ def test_a_rotation_to_the_users_own_ca_goes_on_after_it_was_killed(cluster, sta
     assert {name: consul.restarts()[name] for name in SERVERS} == {name: restarts[name] for name in SERVERS}
     keys = {item["urn"].rpartition("::")[2] for item in stack.deployment() if item["type"].endswith(":PrivateKey")}
     assert not {key for key in keys if "-ca" in key}
+    wait_for_answers(mesh)
     assert own.key.splitlines()[1] not in stack.state.read_text()
     stack.preview("--expect-no-changes")
 

@@ -13,7 +13,7 @@ def test_a_restore_keeps_the_peering_and_brings_back_the_exports_and_queries_tha
     wait_for("end of the export", lambda: not pair.east.imported(SHARED))
     consul_cluster(west.stack, "snapshot", "west", file)
     printed = consul_cluster(west.stack, "restore", "west", file, "--yes")
-    assert "Restarting the leader" in printed
+    assert "to hear from east" in printed
     assert "warning" not in printed
     assert sorted(query["Name"] for query in west.api("query")) == sorted(STORES.values())
     wait_for("export", lambda: pair.east.imported(SHARED), 130)

@@ -9,6 +9,8 @@ import pytest
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
+from consul_cluster.addons.catalog.names import container_name
+from consul_cluster.basics.naming import Naming
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import wait_for
 from tests.support.mesh import CURL, call, healthy_proxies, start
@@ -101,7 +103,7 @@ def test_in_the_mesh_a_check_replaces_the_readiness(mesh, consul):
 def test_the_instance_of_a_dead_pod_becomes_critical(cluster, mesh, consul):
     """tests/full/offline/test_syncs.py shows that the instance is deleted later."""
     assert healthy_proxies(consul, "queue") == ["queue-0", "queue-1"]
-    faults.freeze(cluster, mesh.namespace, "queue-1", "consul-register")
+    faults.freeze(cluster, mesh.namespace, "queue-1", container_name(Naming("consul", E2E_NAMESPACE)))
     mesh.kubectl("delete", "statefulset", "queue", "--cascade=orphan")
     mesh.kubectl("delete", "pod", "queue-1", "--force", "--grace-period=0")
     wait_for("critical instance", lambda: healthy_proxies(consul, "queue") == ["queue-0"], 15)

@@ -9,11 +9,14 @@ from threading import Event
 from uuid import uuid4
 
 import httpx
+import pytest
 
 from consul_cluster.agents import SCRIPTS
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
+from tools import toolchain
 
 ALIVE = shell(SCRIPTS / "alive.sh", "/no/log", "/no/file", str(os.getpid()))
 CALLERS = 8
@@ -38,6 +41,7 @@ def new_queries(agent: DevAgent) -> Generator[None]:
             stop.set()
 
 
+@pytest.mark.skipif(tag_version(toolchain.CONSUL_IMAGE) >= (2, 1, 1), reason="CONSUL_BINARY has no such deadlock")
 def test_a_deadlocked_server_is_not_alive_although_it_names_the_leader(tmp_path: Path) -> None:
     with dev_agent(tmp_path, data_dir=str(tmp_path / "server")) as agent:
         snapshot = agent.api.get("snapshot").content

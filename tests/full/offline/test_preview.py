@@ -15,11 +15,10 @@ from tools import toolchain
 
 
 @pytest.mark.parametrize("name", ["dev", "prod"])
-def test_the_stacks_of_this_repository_preview_with_no_warning_but_about_consul(stack: Stack, name: str) -> None:
+def test_the_stacks_of_this_repository_preview_with_no_warning(stack: Stack, name: str) -> None:
     stack.configure(settings_of(name))
     printed = stack.preview()
-    warnings = {line.partition("warning: ")[2] for line in printed.splitlines() if "warning: " in line}
-    assert [" gets no more security fixes" in each for each in warnings] == ([True] if name == "prod" else [])
+    assert "warning: " not in printed
     assert "error" not in printed
     if not toolchain.users_pulumi():
         assert not list(Path(stack.environment["PULUMI_HOME"]).rglob("*.log")), "the toolchain's Pulumi keeps no log"

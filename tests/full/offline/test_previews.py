@@ -35,13 +35,18 @@ runpy.run_path("{PROJECT_DIR / "__main__.py"}")
 """
 
 
+def node(name):
+    return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}}
+
+
 @pytest.fixture(scope="module")
 def stack(tmp_path_factory):
     """Yield a stack after its first update. No test changes its objects."""
     folder = tmp_path_factory.mktemp("running")
     with api_server(tmp_path_factory.mktemp("kubernetes")) as server:
+        server.apply(None, *(node(name) for name in "abc"))
         stack = Stack(folder / "stack", kubeconfig=server.kubeconfig, project=project_with(folder / "project", PROGRAM))
-        stack.configure({"environment": "development"})
+        stack.configure({"environment": "development", "storageNodes": ["a", "b", "c"]})
         stack.up()
         yield stack
 

@@ -149,4 +149,6 @@ def test_the_name_may_include_the_organization(stack: Stack, new: dict[str, str]
     write(stack, "config:\n  domain: consul\n")
     assert settings_in(make_preview(stack, new, name="organization/test").stdout) == {"domain": "consul"}
     refused = make_preview(stack, {}, name="another/test")
-    assert refused.stderr == "error: organization name must be 'organization'\n"
+    assert refused.stderr == (
+        "error: pulumi stack export --stack another/test failed: error: organization name must be 'organization'\n"
+    )

@@ -9,7 +9,7 @@ import pytest
 from consul_cluster.addons.catalog.names import SYNC_GUARD
 from consul_cluster.addons.catalog.sync import sync_program
 from consul_cluster.addons.mesh.mesh_sync import mesh_sync_program
-from consul_cluster.addons.syncs.program.services.name_owners import MERGED_LOOKUP
+from consul_cluster.addons.syncs.program.name_owners import MERGED_LOOKUP
 from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
 from consul_cluster.basics.naming import Naming
 from tests.support.api_server import API_TOKEN, api_server

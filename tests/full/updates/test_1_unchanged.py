@@ -3,6 +3,7 @@
 from typing import Any
 
 from tests.support.consul import Consul
+from tests.support.settings import LATER_PATCH
 from tests.support.stack import Stack
 from tests.support.ways import PROGRAM
 
@@ -30,7 +31,12 @@ def properties(stack: Stack) -> dict[str, tuple[Any, ...]]:
 def test_an_update_of_another_resource_changes_no_output(stack, consul, changed):
     outputs, program = stack.outputs(), stack.project / "__main__.py"
     waiting = {"serverReplicas": 5, "clientReplicas": 2, "ingressHost": "new.localhost", "ingressEnabled": True}
-    waiting |= {"image": "hashicorp/consul:1.22.99", "managementKeys": [2, 1], "caKeys": [1, 2], "snapshotKey": 2}
+    waiting |= {
+        "image": f"hashicorp/consul:{LATER_PATCH}",
+        "managementKeys": [2, 1],
+        "caKeys": [1, 2],
+        "snapshotKey": 2,
+    }
     program.write_text(f"{PROGRAM}\npulumi.Stash('app', input=1)")
     try:
         with stack.configured(changed | waiting):

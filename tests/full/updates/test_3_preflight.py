@@ -7,6 +7,7 @@ import pytest
 
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster
+from tests.support.settings import LATER_PATCH
 from tests.support.stack import Stack
 from tests.support.ways import AUTOMATION, failed_update, nothing_lost
 
@@ -56,7 +57,7 @@ def test_a_server_that_the_majority_needs_waits_before_it_stops(consul: Consul) 
 
 
 def test_the_update_names_a_pod_that_cannot_start(stack: Stack, consul: Consul) -> None:
-    before, image = consul.uids(), "localhost:1/consul:1.22.99"
+    before, image = consul.uids(), f"localhost:1/consul:{LATER_PATCH}"
     with stack.configured(stack.settings | {"image": image}), stack.updating():
         warning = re.compile("warning: (ErrImagePull|ImagePullBackOff): ")
         wait_for("the warning", lambda: warning.search(stack.update_log.read_text()), 120)

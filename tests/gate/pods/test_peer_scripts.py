@@ -16,6 +16,7 @@ from consul_cluster.addons.peering.add_on import peers_step
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import queries_file
 from consul_cluster.basics.identity import MARK
+from consul_cluster.basics.image_references import tag_version
 from consul_cluster.consul.acl_tokens import STEP_REFUSED
 from consul_cluster.kubernetes.scripts import read_program, shell
 from tests.support.add_ons import tokens_of
@@ -160,6 +161,7 @@ def test_a_peer_that_has_connected_twice_is_not_silent(agent: DevAgent, tmp_path
         assert "The peer east is connected\n" in log.read_text()
 
 
+@pytest.mark.skipif(tag_version(toolchain.CONSUL_IMAGE) >= (2, 1), reason="CONSUL_BINARY refuses peerSilenceSeconds")
 def test_the_instances_of_a_silent_peer_are_withdrawn(agent: DevAgent, tmp_path: Path) -> None:
     def register(where: DevAgent, node: int, status: str) -> None:
         check = {"CheckID": 'a "b"', "Name": "\\ ü\n", "Status": status, "ServiceID": "web", "Output": '"Status": "x"'}
