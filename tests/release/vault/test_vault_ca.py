@@ -180,14 +180,34 @@ def test_the_check_names_each_step_that_is_missing(consul, vault):
         assert "(consul, default) do not allow enough at connect-root/root/sign-self-issued." in check()
         vault.run(POLICY)
         assert ROOT in check()
-        vault.run(ROOT)
+        vault.run(ROOT.replace(" ttl=87600h", " ttl=71h"))
+        assert "cannot sign certificates of 72 h" in check()
+        vault.run(f"vault secrets disable connect-root\n{ROOT}")
         assert INTERMEDIATE in check()
         vault.run(INTERMEDIATE)
         assert check() == ""
+        vault.run(POLICY.replace("\nEOF", '\npath "connect-dc1/sign/*" { capabilities = ["deny"] }\nEOF'))
+        assert "do not allow enough at connect-dc1/sign/leaf-cert." in check()
+        vault.run(f"{POLICY}vault write auth/kubernetes/role/consul token_num_uses=50")
+        assert "limits the uses of a token" in check()
+        vault.run("vault write auth/kubernetes/role/consul token_num_uses=0")
         other = "spiffe://11111111-2222-3333-4444-555555555555.consul"
         vault.run(f"vault write connect-dc1/root/generate/internal common_name=other uri_sans={other}")
-        assert f"is not this cluster's: it is for {other}" in check()
+        assert f"is not this cluster's: it is for {other}" in (printed := check())
+        assert "secrets disable" not in printed
         vault.run(f"vault secrets disable connect-dc1\n{INTERMEDIATE}")
+
+
+def test_a_move_to_a_vault_that_cannot_sign_is_taken_back(stack, consul, mesh, vault):
+    # The intermediate CA would end before its first certificate. The servers may not read this limit.
+    vault.run("vault secrets tune -max-lease-ttl=24h -default-lease-ttl=24h connect-root")
+    with no_call_fails(mesh):
+        printed = stack.refused()
+        assert "The new CA of the mesh signs no certificate" in printed
+        assert "The mesh has its old CA again" in printed
+        check_new_pods_join(mesh)
+    assert provider(consul) == "consul"
+    vault.run("vault secrets tune -max-lease-ttl=87600h connect-root")
 
 
 def test_the_mesh_moves_to_vault_without_a_failed_request(stack, consul, mesh):

@@ -20,7 +20,7 @@ from consul_cluster.basics.identity import ACCOUNT_DIR, SERVER
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.update import Update
-from consul_cluster.consul.agent_config import HTTPS_PORT, OWN_URL
+from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, OWN_URL
 from consul_cluster.contribution import AclStep, Contribution, Inquiry, Question
 from consul_cluster.jobs.script_job import Script, create_job
 from consul_cluster.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
@@ -65,7 +65,8 @@ class VaultAsCa(AddOn):
             question = Question("the CA of the mesh", _is_in_vault, (naming,))
             return Contribution(inquiries=[Inquiry([question], partial(_judge_removal, settings, update))])
         wanted = json.dumps(provider_config(vault) if vault.enabled else None)
-        step = AclStep("vault_ca", SCRIPTS / "apply_ca.sh", {"VAULT": wanted})
+        grpc_url = f"https://{naming.host(naming.name)}:{GRPC_TLS_PORT}"
+        step = AclStep("vault_ca", SCRIPTS / "apply_ca.sh", {"VAULT": wanted, "GRPC_URL": grpc_url})
         ports = sorted({_VAULT_PORT, port_of(vault.address), *map(int, update.last.values.get(_PORTS, ()))})
         return Contribution(
             problems=[*_problems(naming, settings, update)],
@@ -132,6 +133,7 @@ def _connections(naming: Naming, ports: Sequence[int]) -> Iterator[Connection]:
     servers, check = agent_pods(naming, SERVER), workload_pods(naming, naming.of(_CHECK))
     yield servers + check, ANYBODY, tcp(*ports)
     yield check, servers, tcp(HTTPS_PORT)
+    yield workload_pods(naming, naming.acl), servers, tcp(GRPC_TLS_PORT)
 
 
 def _is_in_vault(naming: Naming, kubectl: Kubectl) -> bool:

@@ -46,9 +46,13 @@ def trust(vault: VaultCa) -> dict[str, str]:
 
 def check_environment(naming: Naming, vault: VaultCa) -> dict[str, str]:
     """Return the variables of scripts/check_vault.sh, except for `trust`."""
+    # A narrower rule overrides that for the whole secrets engine, so ask also about the paths that Consul uses.
+    used = ("intermediate/generate/internal", "intermediate/set-signed", "roles/leaf-cert", "sign/leaf-cert")
     return {
         "VAULT": json.dumps(provider_config(vault)),
-        "NEEDED": json.dumps(capabilities(vault)),
+        "NEEDED": json.dumps(
+            capabilities(vault) | {f"{vault.intermediate_pki_path}/{path}": ["update"] for path in used}
+        ),
         "POLICY": policy(vault),
         "ACCOUNT": f"{naming.namespace}/{naming.name}",
         "ACCOUNT_DIR": ACCOUNT_DIR,

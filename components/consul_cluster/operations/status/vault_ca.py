@@ -11,11 +11,10 @@ from consul_cluster.addons.mesh.names import MESH_LABELS
 from consul_cluster.addons.vault_ca import SCRIPTS
 from consul_cluster.addons.vault_ca.vault_access import check_environment, provider_config
 from consul_cluster.basics.identity import selector
-from consul_cluster.kubernetes.scripts import read_program
+from consul_cluster.kubernetes.scripts import read_program, with_library
 from consul_cluster.operations.explain.facts import ask_envoy
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import Server
-from consul_cluster.operations.status.signing import signing_error
 from consul_cluster.operations.terminal import OperationError
 
 # Each takes a call of kubectl.
@@ -58,7 +57,8 @@ def _failed_check(server: Server, cluster: RecordedCluster) -> str:
 
 def _failed_signing(server: Server) -> str:
     """Return why the leader, with its own login, gets no certificate; or an empty string."""
-    said = signing_error(server)
+    program = SCRIPTS.with_name("sign_once.sh").read_text("utf-8") + 'sign_once "$CONSUL_OWN_GRPC_URL"'
+    said = server.run(_CHECK, with_library(program)).strip()
     remedy = "The leader's log has the cause. If this lasts for five minutes, delete the leader's pod"
     return said and f"Vault is ready, but the leader cannot sign a certificate ({said}). {remedy}"
 

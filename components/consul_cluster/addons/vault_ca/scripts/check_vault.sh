@@ -9,6 +9,8 @@ set -u
 
 REFUSED=3
 WITHOUT_VAULT='To update the cluster without Vault, set allowDegraded.'
+# Vault refuses a certificate that would outlast its CA, and those of the proxies last so long.
+LEAF_HOURS=72
 token='' policies=''
 
 refuse() { printf '%s\n' "$@"; exit "$REFUSED"; }
@@ -57,6 +59,9 @@ log_in() {
         "Check vaultCa.role and vaultCa.authPath. If they are correct, configure the Kubernetes auth method, and create the role:" \
         "vault write $path/role/$role bound_service_account_names=${ACCOUNT#*/} bound_service_account_namespaces=${ACCOUNT%/*} policies=$role token_ttl=5m" \
         "It needs this policy:" "$POLICY"
+    holds "$said" '(.auth.num_uses // 0) == 0' ||
+        refuse "The role $role in Vault limits the uses of a token, and the leader needs one for each certificate." \
+            "Remove the limit: vault write $path/role/$role token_num_uses=0"
     token=$(pick "$said" .auth.client_token) policies=$(pick "$said" '.auth.policies | join(", ")')
 }
 
@@ -67,16 +72,26 @@ require_policy() {
     lacking=$(pick "$said" --argjson needed "$NEEDED" '.data as $has
         | [$needed | to_entries[] | select(.value - $has[.key] != []).key] | join(", ")') || return
     [ -z "$lacking" ] || refuse "The policies of the servers' role in Vault ($policies) do not allow enough at $lacking." \
-        "Add these rules to one of them, other than default. The command vault policy write NAME FILE replaces the whole policy:" "$POLICY"
+        "Add these rules to one of them, other than default, and remove any rule that denies such a path." \
+        "The command vault policy write NAME FILE replaces the whole policy:" "$POLICY"
 }
 
+# `decoded PEM FILTER`: run jq on the bytes of the first certificate. Only those of ASCII stay as they are.
+decoded() { echo "$1" | sed '/^-----END/q' | sed '/^-----/d' | tr -d '\n' | jq --raw-input --raw-output "@base64d | $2"; }
+
 require_root() {
-    local path said
+    local path said end
     path=$(setting .RootPKIPath)
     said=$(call_vault "$path/ca/pem")
     case $said in *"BEGIN CERTIFICATE"*) ;; *) give_up "$said" "Vault has no root CA at $path." "Create one:" \
         "vault secrets enable -path=$path -max-lease-ttl=87600h pki" \
         "vault write $path/root/generate/internal common_name=Consul key_type=ec ttl=87600h" ;; esac
+    # The second time in a certificate is its end. Before 2050, the year has two digits.
+    end=$(decoded "$said" '[scan("\u0017\r[0-9]{12}Z|\u0018\u000f[0-9]{14}Z")[2:]][1]
+        | ("20" + .)[-15:] | "\(.[:4])-\(.[4:6])-\(.[6:8])T\(.[8:10]):\(.[10:12]):\(.[12:])"') || return
+    holds "\"$end\"" ". > (now + $LEAF_HOURS * 3600 | todate)" ||
+        refuse "The root CA at $path in Vault ends at $end, so it cannot sign certificates of $LEAF_HOURS h." \
+            "Use a new root CA, or the built-in one: docs/how-to/addons/vault-ca.md, Change the root CA"
 }
 
 # Consul replaces the CA at this path after each election, so two clusters would break each other's certificates.
@@ -85,9 +100,8 @@ require_own_intermediate() {
     path=$(setting .IntermediatePKIPath)
     said=$(call_vault "$path/ca/pem") || give_up "$said" "Vault has no PKI secrets engine at $path." "Create it: vault secrets enable -path=$path pki"
     [ "$said" ] || return 0
-    owner=$(echo "$said" | sed '/^-----/d' | tr -d '\n' | jq --raw-input --raw-output '@base64d | scan("spiffe://[0-9a-f-]+.consul")')
-    remedy="If another cluster uses it, set vaultCa.intermediatePkiPath to a new secrets engine. If that cluster is gone, empty this one:
-vault secrets disable $path && vault secrets enable -path=$path pki"
+    owner=$(decoded "$said" 'scan("spiffe://[0-9a-f-]+.consul")')
+    remedy="Set vaultCa.intermediatePkiPath to a new secrets engine, and allow it in the policy: vault secrets enable -path=NEW pki"
     own=$(ask 'connect/ca/roots?stale' '"spiffe://\(.TrustDomain)"' 2>/dev/null) ||
         fail "Vault has a CA at $path, and no server says whether it is this cluster's." "$remedy"
     [ "$own" = "$owner" ] || refuse "The CA at $path in Vault is not this cluster's${owner:+: it is for $owner}." "$remedy"
