@@ -51,8 +51,9 @@ class MeshPod:
         if OPEN_PORTS in self.annotations:
             return [self.number(port) or port for port in re.findall(r"[^\s,]+", text_at(self.annotations, OPEN_PORTS))]
         ports = [*map(self.number, items_of(self.annotations, "transparent-proxy-exclude-inbound-ports"))]
-        # Metrics at the service's own port must not open a way around its intentions.
-        ports += sorted({*map(self.number, items_of(self.annotations, "service-metrics-port"))} - {*self.ports})
+        # Metrics at the service's own port must not open a way around its intentions, nor a port that was closed.
+        metrics = () if self.transparent else items_of(self.annotations, "service-metrics-port")
+        ports += sorted({*map(self.number, metrics)} - {*self.ports})
         return [port for port in dict.fromkeys(ports) if port not in ("", *self.envoy_ports)][: len(OPEN_PORT_NAMES)]
 
     def number(self, port: str) -> str:

@@ -18,10 +18,8 @@ _BACKEND = re.compile(r"\.((service|to|(backendRefs|\w*Backends|services)\.\d+)\
 _MANUAL = "docs/how-to/convert.md#closed-ports"
 _CLOSED = f"only callers in the mesh reach the pod: to open a port to anybody, list it in {OPEN_PORTS}"
 _SCRAPED = f"the port is closed: scrape Envoy's metrics at {STATUS_PORT}, or list the application's in {OPEN_PORTS}"
-_SECOND_PORT = (
-    f"remove the other ports from this Service. Add each to {PORT} and to its callers' upstreams, or open it and give "
-    "it a Service of its own (docs/how-to/addons/ports.md)"
-)
+_AS_BEFORE = "the chart's transparent proxy closes this port too, so only callers in the mesh reach it, as before"
+_SECOND_PORT = f"remove the other ports from this Service, and add each to {PORT} and to its callers' upstreams"
 
 # For each Service, by its namespace and name: the names and numbers of its closed ports, and "" for any of them.
 _Closed = dict[tuple[str, str], set[str]]
@@ -48,7 +46,12 @@ def closed_ports(printed: list[Document], mesh: Mesh, transparent: set[Document]
         elif pod_of(document.data) or document.is_service:
             yield from () if document in transparent else _of_caller(document, mesh.inventory, plain)
         elif document.kind not in ("ConfigMap", "Secret"):
-            yield from _of_route(document, closed)
+            yield from _of_route(document, closed, plain)
+
+
+def _closed(pod: MeshPod | None, source: str, key: str, advice: str = _CLOSED) -> Note:
+    """Return the note for a closed port. It advises to open only one that was open."""
+    return Note(source, key, _AS_BEFORE, needs_action=False) if pod and pod.transparent else Note(source, key, advice)
 
 
 def _of_pod(pod: MeshPod, services: Sequence[Document]) -> Iterator[Note]:
@@ -61,7 +64,7 @@ def _of_pod(pod: MeshPod, services: Sequence[Document]) -> Iterator[Note]:
             yield Note(source, CHART + name, _CLOSED)
     for port in filter(is_tcp, declared_ports(template)):
         if port.get("hostPort") and text_at(port, "containerPort") not in pod.open_ports:
-            yield Note(source, f"hostPort {text_at(port, 'hostPort')}", _CLOSED)
+            yield _closed(pod, source, f"hostPort {text_at(port, 'hostPort')}")
     owners = [(each, each.data, list_at(each.data, "spec", "ports")) for each in services]
     for owner, data, ports in [(pod.document, template, declared_ports(template)), *owners]:
         if not all(map(is_tcp, ports)):
@@ -71,16 +74,16 @@ def _of_pod(pod: MeshPod, services: Sequence[Document]) -> Iterator[Note]:
         # Without a port, Prometheus tries all of them.
         is_open = port in (str(STATUS_PORT), *pod.open_ports) if port else pod.open_ports
         if flag_at(annotations, "prometheus.io/scrape", default=bool(port)) and not is_open:
-            yield Note(owner.source, "prometheus.io/port", _SCRAPED)
+            yield _closed(pod, owner.source, "prometheus.io/port", _SCRAPED)
 
 
 def _of_service(service: Document, targets: set[str], pod: MeshPod, mesh: Mesh) -> Iterator[Note]:
     """Yield which connections to the ports of a Service do not arrive."""
     source, spec, closed = service.source, map_at(service.data, "spec"), targets - {*pod.open_ports}
     if closed and text_at(spec, "type") in ("LoadBalancer", "NodePort"):
-        yield Note(source, "spec.type", _CLOSED)
+        yield _closed(pod, source, "spec.type")
     if closed and spec.get("externalIPs"):
-        yield Note(source, "spec.externalIPs", _CLOSED)
+        yield _closed(pod, source, "spec.externalIPs")
     if not pod.ports:
         return
     if closed - {*pod.ports}:
@@ -93,14 +96,16 @@ def _of_service(service: Document, targets: set[str], pod: MeshPod, mesh: Mesh) 
         yield Note(source, "spec.clusterIP", text, needs_action=pod.names[0] not in mesh.upstreams)
 
 
-def _of_route(document: Document, closed: _Closed) -> Iterator[Note]:
+def _of_route(document: Document, closed: _Closed, plain: Collection[tuple[str, str]]) -> Iterator[Note]:
     texts = {".".join(keys): text_at(value) for keys, value in leaves(document.data, in_lists=True)}
     for path in filter(_BACKEND.search, texts):
         parent, (name, namespace, *_) = path.rpartition(".")[0], f"{texts[path]}.".split(".")
         places = [f"{parent}.{key}" for key in ("port", "port.number", "port.name", "servicePort")]
         port = next(filter(None, map(texts.get, (*places, "spec.port.targetPort"))), "")
-        if port in closed.get((texts.get(f"{parent}.namespace") or namespace or document.namespace, name), ()):
-            text = f"the route ends at a closed port of {name}: list the port in {OPEN_PORTS}, use apiGateways,"
+        service = texts.get(f"{parent}.namespace") or namespace or document.namespace, name
+        if port in closed.get(service, ()):
+            opening = f"list the port in {OPEN_PORTS}, " if service in plain else ""
+            text = f"the route ends at a closed port of {name}: {opening}use apiGateways,"
             yield Note(document.source, path, f"{text} or put the controller into the mesh ({_MANUAL})")
 
 
@@ -116,7 +121,8 @@ def _of_monitor(monitor: Document, mesh: Mesh, closed: _Closed) -> Iterator[Note
         is_near = target.namespace in namespaces or flag_at(spec, "namespaceSelector", "any")
         meets = all(_holds(rule, labels) for rule in list_at(spec, "selector", "matchExpressions"))
         if is_near and meets and map_at(spec, "selector", "matchLabels").items() <= labels.items():
-            yield Note(monitor.source, f"{target.kind}/{target.name}", _SCRAPED)
+            pod = mesh.by_workload.get(target) or mesh.by_service.get((target.namespace, target.name))
+            yield _closed(pod, monitor.source, f"{target.kind}/{target.name}", _SCRAPED)
 
 
 def _holds(rule: Tree, labels: Tree) -> bool:

@@ -36,9 +36,9 @@ _RANDOM = re.compile(rf"{UUID}|(?=[a-zA-Z+]*\d)(?=[a-z\d+]*[A-Z])[A-Za-z\d+]{{20
 def secrets_in(value: object) -> Iterator[tuple[str, str]]:
     """Yield the path and the text of each secret in nested maps and lists."""
     texts = {keys: text_at(leaf) for keys, leaf in leaves(value, in_lists=True)}
-    previous = ""
     for keys, text in texts.items():
         name = path = ".".join(keys)
+        previous = texts.get((*keys[:-1], str(int(keys[-1]) - 1)), "") if keys and keys[-1].isdecimal() else ""
         if keys[-1:] in (("value",), ("exact",)):
             name = texts.get((*keys[:-1], "name"), path)
         elif re.fullmatch(r"-[\w-]+", previous) and not text.startswith("-"):
@@ -46,7 +46,6 @@ def secrets_in(value: object) -> Iterator[tuple[str, str]]:
         named = _NAME.search(name) and not _REFERENCE.search(name) and not re.match(_HARMLESS, text, re.IGNORECASE)
         if text and (named or _FORM.search(text)):
             yield path, text
-        previous = text
 
 
 def without_secret_comments(text: str) -> str:

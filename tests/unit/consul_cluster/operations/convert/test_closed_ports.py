@@ -34,7 +34,6 @@ def web_service(name: str = "web", **spec: Any) -> dict[str, Any]:
     return found
 
 
-@pytest.mark.parametrize("transparent", ["true", "false"])
 @pytest.mark.parametrize(
     "way",
     [
@@ -53,11 +52,19 @@ def web_service(name: str = "web", **spec: Any) -> dict[str, Any]:
         ),
     ],
 )
-def test_an_object_that_needs_a_closed_port_is_a_to_do(way: dict[str, Any], transparent: str) -> None:
-    result = Converted(PLAIN, pod(transparent_proxy=transparent), web_service(), way)
+def test_an_object_that_needs_a_closed_port_is_a_to_do(way: dict[str, Any]) -> None:
+    result = Converted(PLAIN, pod(), web_service(), way)
     assert [note.source for note in result.notes if note.needs_action] == [f"3.yaml: {way['kind']}/way"]
     assert ("consul-cluster/open-ports" in result.to_do, way in result.objects) == (True, True)
     assert Converted(PLAIN, opened("8080, admin"), web_service(), way).to_do == ""
+    assert "open-ports" not in Converted(PLAIN, pod(transparent_proxy="true"), web_service(), way).to_do
+
+
+def test_a_port_that_the_chart_closes_too_is_no_to_do() -> None:
+    container = {"ports": [{"containerPort": 8080, "hostPort": 80}]}
+    closed = annotated(pod(container=container, transparent_proxy="true"), {"prometheus.io/port": "7190"})
+    result = Converted(PLAIN, closed, web_service(type="LoadBalancer"))
+    assert (result.to_do, "open-ports" in result.printed, "closes this port too" in result.printed) == ("", False, True)
 
 
 @pytest.mark.parametrize(
