@@ -319,9 +319,12 @@ config:
   meshNamespaces:
     description: The namespaces whose pods may join the service mesh by the annotation `consul-cluster/mesh`. Each is created if it is missing and `createNamespace` is true, and gets a NetworkPolicy that closes such pods except for their Envoy
     default: []
+  allowOpenMesh:
+    description: Whether the mesh may run although the network plug-in ignores NetworkPolicies. Any pod can then bypass the intentions
+    default: false
   connectNativeApi:
     type: string
-    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so with `meshNamespaces` or `chartNamespace`, `auto` closes it for these versions, and for `outsideAgents`, whose version is unknown
+    description: Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these versions, and for `outsideAgents`, whose version is unknown
     default: auto
   envoyImage:
     type: string

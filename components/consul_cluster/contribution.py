@@ -79,6 +79,8 @@ class Contribution:
     """Whether callers of a DaemonSet's API get the client on their node. It needs Kubernetes 1.34."""
 
     tokens: Sequence[Token] = ()
+    implied_owners: Mapping[str, Sequence[str]] = field(default_factory=dict[str, Sequence[str]])
+    """Services for which only the pods of one namespace may log in, by that namespace."""
     acl_steps: Sequence[AclStep] = ()
     used: Sequence[str] = ()
     """The names of the add-ons that keep data in Consul, or once did. Later updates find them in `used_add_ons`."""

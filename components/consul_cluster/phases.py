@@ -122,6 +122,7 @@ class HealthyCore:
     acl: Acl | None
     tokens: pulumi.Output[dict[str, str]] | None
     healthy: pulumi.Stash
+    acl_jobs: Sequence[Job]
     steps: Steps
     opts: pulumi.ResourceOptions
 
@@ -273,6 +274,7 @@ def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps:
         acl=base.acl,
         tokens=tokens,
         healthy=healthy,
+        acl_jobs=agents.acl_jobs,
         steps=steps,
         opts=base.opts,
     )

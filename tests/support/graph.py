@@ -127,7 +127,7 @@ EVERYTHING: dict[str, Any] = {
     "service_tokens": ["db"],
     "service_logins": ["shop/web"],
     "access_tokens": {"vault": {"keys": {"vault/": "write"}}},
-    "intentions": {"db": ["web"]},
+    "intentions": {"db": ["web"], "web": []},
     "team_rules": True,
     "mesh_access_logs": True,
     "config_entries": [

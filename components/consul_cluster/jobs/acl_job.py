@@ -68,6 +68,7 @@ def create_acl_job(
         "ACCESS_LOGINS": " ".join(login_methods(settings.access_logins)),
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "RESERVED_NAMES": "|".join([cluster.naming.reserved_services, *settings.reserved_names]),
+        "RESERVATIONS": json.dumps(added.implied_owners),
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         USED_VARIABLE: " ".join(added.used),
         "STEP_TIMEOUT": str(_STEP_SECONDS),

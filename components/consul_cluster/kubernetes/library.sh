@@ -101,6 +101,11 @@ request() {
 # `listens URL`: succeed if there is any answer.
 listens() { curl --silent --max-time 5 --output /dev/null "$1"; }
 
+# `connects IP PORT`: succeed if the port accepts a connection. There is time to send a lost packet again.
+connects() {
+    curl --silent --noproxy '*' --max-time 1.2 --output /dev/null --write-out '%{time_connect}' "$(bracketed "$1"):$2" | grep -q '[1-9]'
+}
+
 # `require_life PATH PARENT`: exit unless the agent answers, or is only busy: for a second, one of its threads always runs or waits for
 # a processor. The threads of a deadlocked agent sleep. PARENT is the ID of its parent process.
 require_life() {

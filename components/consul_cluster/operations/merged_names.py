@@ -5,8 +5,8 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import Any, cast
 from urllib.parse import quote
 
+from consul_cluster.addons.syncs.program.name_owners import is_merged, name_owners
 from consul_cluster.addons.syncs.program.services.instances import NAMESPACE_META
-from consul_cluster.addons.syncs.program.services.name_owners import is_merged, name_owners
 from consul_cluster.operations.server import Server
 
 

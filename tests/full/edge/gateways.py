@@ -40,6 +40,7 @@ ROUTES = [
     {"host": "old.test", "path": "/health", "service": "web"},
     {"host": "old.test:8080", "service": "legacy"},
     {"host": "a.old.test", "path": "/ready", "service": "legacy"},
+    {"host": "store.test", "path": "/open/", "service": "http-store"},
 ]
 PUBLIC = {
     "serviceType": "LoadBalancer",

@@ -27,6 +27,13 @@ def test_routes_lead_by_host_and_path(mesh):
         assert seen(mesh, f"{DOOR}/{path}", "-HHost:a.old.test:80").startswith(code)
 
 
+def test_a_route_opens_only_its_path(mesh):
+    mesh.kubectl("scale", "deployment/http-store", "--replicas=1")
+    # The store has no such file.
+    wait_for("an answer of the store", lambda: seen(mesh, f"{DOOR}/open/a", "-HHost:store.test").startswith("404"))
+    assert seen(mesh, f"{DOOR}/open/../health", "--path-as-is", "-HHost:store.test").startswith(("403", "404"))
+
+
 def test_a_connection_passes_both_gateways_to_a_service_that_comes_later(mesh):
     mesh.kubectl("apply", "--filename", str(PROJECT_DIR / "examples" / "services"))
     mesh.kubectl("rollout", "status", "deployment/cart")

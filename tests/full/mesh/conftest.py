@@ -16,6 +16,10 @@ from tools.devcluster.faults import prefer_enforcers
 from tools.toolchain.parts import CONSUL_NFT_IMAGE
 
 NAMESPACES = ["mesh", "books"]
+OWNED = {
+    "mesh": "db web stock shop queue store http-store caller till echo holder catalog reader other team thief",
+    "books": "back front api api-preview shopper",
+}
 SETTINGS = {key: E2E_DEVELOPMENT[key] for key in ("environment", "namespace", "storageNodes")} | {
     # This image has nft, and the default one has iptables.
     "image": CONSUL_NFT_IMAGE,
@@ -24,7 +28,7 @@ SETTINGS = {key: E2E_DEVELOPMENT[key] for key in ("environment", "namespace", "s
     "registerPods": True,
     "registerServices": True,
     "teamRules": True,
-    "serviceLogins": ["mesh/db", "mesh/web", "mesh/stock", "books/back", "books/api", "books/api-preview"],
+    "serviceLogins": [f"{namespace}/{name}" for namespace, names in OWNED.items() for name in names.split()],
     "intentions": {name: ["caller"] for name in ("shop", "queue", *STORES.values())}
     | {"stock": ["till"], "back": ["front"], "echo": ["holder"]},
     "monitoring": "annotations",

@@ -92,8 +92,9 @@ def test_a_teams_rules_switch_from_blue_to_green(stack, books):
         selector = f"--field-selector=involvedObject.name=api,reason=TransparentCalls,type={kind}"
         wait_for(text, lambda: any(text in each["message"] for each in books.objects("events", selector)))
 
-    wait_for_event("Warning", "pods that the Service does not select")
-    assert re.search("FAIL.*does not select", explained(stack, "books/service/api", check=False))
+    wait_for_event("Warning", "the mesh cannot follow the selector")
+    assert call(books, "shopper", "api").startswith("curl: (")
+    assert re.search("FAIL.*cannot follow the selector", explained(stack, "books/service/api", check=False))
     live, preview = entries_of("transparent-proxy.md")
     services = named("api", "api"), named("api-preview", "api", selector={"color": "green"})
     apply(books, rules("colors", live, preview), *services)

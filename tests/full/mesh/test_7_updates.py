@@ -1,13 +1,17 @@
 """Two updates change the entries, and end the mesh. tests/gate/pods/test_apply_entries.py has the script's cases."""
 
+import json
+
 import pytest
 
 from consul_cluster import mesh_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
+from consul_cluster.addons.catalog.names import pods_service
 from consul_cluster.basics.image_references import tag_version
+from consul_cluster.basics.naming import Naming
 from tests.support.applications import account, application, workload
 from tests.support.consul import wait_for
-from tests.support.mesh import CURL, allowing, pods_of_syncs, rules, wait_for_event
+from tests.support.mesh import CURL, allowing, healthy_proxies, pods_of_syncs, rules, start, wait_for_event
 from tests.support.operations import consul_cluster
 from tests.support.pods import IDLE, running
 from tests.support.services import apply
@@ -39,9 +43,27 @@ def test_an_upgrade_of_consul_waits_for_the_envoys(mesh, stack, consul):
     assert f"an older one is in mesh/{name}. " in " ".join((preview.stdout + preview.stderr).split())
 
 
+def test_an_update_needs_enforced_network_policies_and_takes_a_name_from_other_namespaces(stack, consul, books):
+    def tokens():
+        return [each for each in consul.api("acl/tokens") if '"late"' in json.dumps(each.get("ServiceIdentities"))]
+
+    start(books, account("late"), application("late", port="8080", mesh="true"))
+    wait_for("a healthy instance", lambda: healthy_proxies(consul, "late") and tokens())
+    stack.configure(stack.settings | {"serviceLogins": [*stack.settings["serviceLogins"], "mesh/late"]})
+    everything = {"podSelector": {}, "policyTypes": ["Ingress", "Egress"], "ingress": [{}], "egress": [{}]}
+    policy = {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "all"}}
+    with running(consul, policy | {"spec": everything}):
+        assert "add the line consul-cluster:allowOpenMesh: true" in stack.refused()
+        assert "- NetworkPolicies are not enforced" in consul_cluster(stack, "status", stack.name, check=None)
+    stack.up()
+    assert (tokens(), healthy_proxies(consul, "late")) == ([], [])
+    books.kubectl("delete", "pod", "late", "--wait=false")
+
+
 def test_status_reports_a_missing_service_of_the_mesh(stack, consul, books):
-    books.kubectl("delete", "service", "consul-mesh-pods")
-    assert "books/consul-mesh-pods is missing" in consul_cluster(stack, "status", stack.name, check=None)
+    name = pods_service(Naming("consul", E2E_NAMESPACE))
+    books.kubectl("delete", "service", name)
+    assert f"books/{name} is missing" in consul_cluster(stack, "status", stack.name, check=None)
 
 
 def test_an_update_removes_entries_and_moves_them_between_the_stack_and_a_team(stack, consul, mesh, books):
@@ -56,11 +78,11 @@ def test_an_update_removes_entries_and_moves_them_between_the_stack_and_a_team(s
         "serviceLogins": ["mesh/db", "mesh/stock", "mesh/store", "mesh/caller"],
     }
     stack.configure(stack.settings | changes)
-    assert "meshNamespaces loses books" in stack.up()
+    stack.up()
     wait_for_event(mesh, "own", "the stack has the entry service-intentions/db")
     wait_for("intentions", lambda: callers(consul) == {"db": ["owner"], "stock": ["team"], "store": ["caller"]})
     assert [consul.api(f"config/service-{kind}") for kind in ("defaults", "resolver", "splitter")] == [[], [], []]
-    assert books.objects("networkpolicies") == []
+    assert len(books.objects("networkpolicies")) == 2, "the pods that still run must stay closed"
     assert consul.uids() == agents, "an agent was restarted"
 
 
@@ -87,7 +109,7 @@ def test_the_end_of_the_mesh_removes_its_nodes_the_syncs_and_the_entries_of_team
     stack.configure(stack.settings | off | kept)
     stack.up()
     wait_for("end of the syncs", lambda: not pods_of_syncs(consul))
-    assert (nodes(), mesh.objects("networkpolicies,services")) == ([], [])
+    assert (nodes(), mesh.objects("services")) == ([], [])
     assert callers(consul) == {"db": ["owner"], "store": ["caller"]}
 
 

@@ -27,6 +27,9 @@ def is_disposable(resource):
 @pytest.mark.parametrize("number", FORMATS)
 def test_an_update_keeps_the_volumes_keys_and_tokens(number, tmp_path):
     stack, values = restored(number, tmp_path)
+    if "peers" in stack.settings:
+        # The changelog's step: with several namespaces, an exported name needs an owner.
+        stack.configure(stack.settings | {"serviceLogins": [*stack.settings["serviceLogins"], "apps/app"]})
     stack.environment["PULUMI_OPTION_REFRESH"] = "false"
     # The preview fails if a key or the seed of the tokens has another fingerprint than in the record.
     steps = json.loads(stack.pulumi("preview", "--json", "--show-sames").stdout)["steps"]

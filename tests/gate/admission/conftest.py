@@ -25,7 +25,14 @@ SETTINGS = REGISTERING | {
 # What would change the answers of other tests.
 BANK_SETTINGS = REGISTERING | {
     "namespace": "second",
-    "clientNamespaces": ["bank"],
+    "clientNamespaces": ["bank", "branch"],
+    "meshNamespaces": ["bank", "branch"],
+    "serviceLogins": ["bank/app", "branch/clerk"],
+    "intentions": {"*": ["clerk"]},
+    "configEntries": [
+        {"Kind": "service-defaults", "Name": "app", "Protocol": "http"},
+        {"Kind": "service-intentions", "Name": "app", "JWT": {"Providers": [{"Name": "staff"}]}},
+    ],
     "serviceNamespaceSuffix": True,
     "registrationResources": {
         "requests": {"cpu": "50m", "memory": "64Mi"},

@@ -52,8 +52,15 @@ def test_likely_mistakes_get_a_warning(apps):
     migrated = application("app", port="80")
     migrated["metadata"]["annotations"]["consul.hashicorp.com/connect-inject"] = "true"
     assert "gets no Envoy" in apps.warnings(migrated)
+
+
+def test_a_probe_that_consul_cannot_follow_is_refused_but_a_running_workload_can_replace_its_pods(apps):
     command = site("app", {"exec": {"command": ["true"]}}, port="http")
-    assert "cannot follow the readiness probe" in apps.warnings(workload("Deployment", command))
+    for made in (command, workload("Deployment", command)):
+        assert "Consul would send traffic to a pod that is not ready" in apps.refusal(made)
+    owner = {"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "app", "uid": "1"}
+    assert apps.sidecars(command | {"metadata": command["metadata"] | {"ownerReferences": [owner]}}) == ["register"]
+    assert apps.refusal(site("app", {"exec": {"command": ["true"]}}, port="http", check="tcp")) == ""
 
 
 def test_other_pods_stay_as_they_are(kubernetes, apps):

@@ -7,6 +7,7 @@ import pytest
 from consul_cluster import registration_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
 from tests.support.applications import application, workload
+from tests.support.consul import Consul
 from tests.support.conversions import Converted, pod
 from tools import toolchain
 
@@ -45,9 +46,28 @@ def test_what_would_only_seem_to_be_in_the_mesh_is_named(mesh, apps):
     labelled = application("app", port="80")
     labelled["metadata"]["labels"]["consul-cluster/mesh"] = "true"
     assert "label consul-cluster/mesh cannot be used" in mesh.refusal(workload("Deployment", labelled))
+
+
+def test_the_annotation_on_a_workload_is_refused_also_if_it_is_added_later(kubernetes, mesh):
     misplaced = deployment(port="80")
+    kubernetes.apply("mesh", misplaced)
     misplaced["metadata"]["annotations"] = {"consul-cluster/mesh": "true"}
-    assert "no pod is in the mesh" in mesh.warnings(misplaced)
+    assert "Move it to the pod template" in mesh.refusal(
+        misplaced | {"metadata": misplaced["metadata"] | {"name": "new"}}
+    )
+    kubectl = Consul(kubernetes.kubeconfig, "mesh").kubectl
+    assert "Move it to" in kubectl("annotate", "deployment/app", "consul-cluster/mesh=true", check=False)
+    kubectl("delete", "deployment/app")
+
+
+def test_a_workload_for_which_an_intention_would_not_hold_is_refused(bank):
+    def refusal(name, port="80"):
+        return bank.refusal(workload("Deployment", application(name, port=port, mesh="true")))
+
+    assert refusal("app") == ""
+    assert "serviceLogins reserves it for another namespace" in refusal("clerk")
+    assert "Add bank/free to the setting serviceLogins" in refusal("free")
+    assert "an intention of app checks a JWT" in refusal("app", port="a=80, b=81")
 
 
 def test_the_policy_adds_each_container_once(mesh):

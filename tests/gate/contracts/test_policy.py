@@ -129,6 +129,7 @@ ADD_ONS = {
     "clusterDns": "coredns",
     "clientNamespaces": ["shop", "vault"],
     "meshNamespaces": ["shop"],
+    "serviceLogins": ["shop/web"],
     "registerPods": True,
     "accessTokens": {"vault": {"keys": {"": "read", "vault/": "write"}, "logins": ["vault/vault"]}},
     "peers": {

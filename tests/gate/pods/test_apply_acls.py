@@ -57,6 +57,7 @@ def apply(cluster: LoopbackCluster, policies=None, tokens=(), revoked=(), **othe
         "ACCESS_POLICY_PREFIX": ACCESS_POLICY_PREFIX,
         "LOGIN_DESCRIPTION": LOGIN_DESCRIPTION,
         "RESERVED_NAMES": "consul",
+        "RESERVATIONS": "{}",
         "TIMEOUT": "0",
     }
     code, said = cluster.run(shell(SCRIPTS / "apply_acls.sh"), **environment | others)
@@ -146,18 +147,25 @@ def test_pods_may_log_in_by_declared_methods_only(cluster):
     for name, description in {"by_hand": "", "shop_old": LOGIN_DESCRIPTION, "shop_api": LOGIN_DESCRIPTION}.items():
         method(name, description)
     put(cluster, "binding-rule", {"AuthMethod": "shop_api", "BindType": "service", "BindName": "other"})
-    logins = {"LOGINS": "shop_web shop_api", "NAMESPACE_LOGINS": "blog_ blog_", "ACCESS_LOGINS": "shop_web_vault"}
+    logins = {"LOGINS": "shop_web shop_api", "NAMESPACE_LOGINS": "blog_ blog_ shop_", "ACCESS_LOGINS": "shop_web_vault"}
+    logins["RESERVATIONS"] = '{"shop": ["db"]}'
     for reserved in ("consul", "consul|web"):
         # There is no Kubernetes.
         code, said = apply(cluster, RESERVED_NAMES=reserved, **logins)
         assert (code, "No pod can log in" in said) == (1, True), said
     methods = [each["Name"] for each in cluster.get("acl/auth-methods")]
-    assert methods == ["blog_", "by_hand", "shop_api", "shop_web", "shop_web_vault"]
+    assert methods == ["blog_", "by_hand", "shop_", "shop_api", "shop_web", "shop_web_vault"]
     assert cluster.get("acl/auth-method/shop_api")["Config"]["Host"] == "https://kubernetes.default.svc"
     web = 'serviceaccount.namespace=="shop" and serviceaccount.name=="web"'
-    any_name = 'serviceaccount.name matches "^[a-z0-9-]+$" and serviceaccount.name not matches "^(consul|web)$"'
+    any_name = 'serviceaccount.name matches "^[a-z0-9-]+$" and serviceaccount.name not matches "^({})$"'.format
     assert rules() == [
-        ("blog_", "service", "${serviceaccount.name}", f'serviceaccount.namespace=="blog" and {any_name}'),
+        (
+            "blog_",
+            "service",
+            "${serviceaccount.name}",
+            f'serviceaccount.namespace=="blog" and {any_name("consul|web|db")}',
+        ),
+        ("shop_", "service", "${serviceaccount.name}", f'serviceaccount.namespace=="shop" and {any_name("consul")}'),
         ("shop_api", "service", "other", ""),
         ("shop_web", "service", "${serviceaccount.name}", web),
         ("shop_web_vault", "policy", f"{ACCESS_POLICY_PREFIX}vault", web),

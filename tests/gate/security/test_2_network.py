@@ -153,7 +153,7 @@ def test_each_role_has_its_own_service_account(consul: Consul) -> None:
     jobs = [job for job in consul.objects("jobs") if "ownerReferences" not in job["metadata"]]
     owners = [*consul.objects("statefulsets"), *jobs]
     accounts = sorted(owner["spec"]["template"]["spec"]["serviceAccountName"] for owner in owners)
-    roles = ("acl", "client", "health", "preflight", "sync-image")
+    roles = ("acl", "client", "health", "isolation", "preflight", "sync-image")
     assert accounts == ["consul", *(f"consul-{role}" for role in roles)]
 
 

@@ -17,7 +17,7 @@ from consul_cluster.addons.catalog.registration_objects import (
 )
 from consul_cluster.addons.catalog.sync import sync_program
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up
-from consul_cluster.addons.syncs.program.services.name_owners import MERGED_LOOKUP, external_names, name_owners
+from consul_cluster.addons.syncs.program.name_owners import MERGED_LOOKUP, external_names, name_owners
 from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER

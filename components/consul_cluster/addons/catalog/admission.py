@@ -31,7 +31,7 @@ def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, A
 
 _PODS = _rule("", ["pods"], "CREATE")
 _WORKLOADS = [
-    _rule("apps", ["deployments", "statefulsets", "daemonsets"], "CREATE", "UPDATE"),
+    _rule("apps", ["deployments", "replicasets", "statefulsets", "daemonsets"], "CREATE", "UPDATE"),
     _rule("batch", ["jobs", "cronjobs"], "CREATE", "UPDATE"),
 ]
 

@@ -16,12 +16,14 @@ from consul_cluster.addons.catalog.cel import (
     items,
     list_errors,
     matches,
+    may_use,
+    owner_constants,
     rule,
     text_errors,
     unknown_annotations,
     variable,
 )
-from consul_cluster.addons.syncs.program.services.name_owners import Owners, external_names
+from consul_cluster.addons.syncs.program.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
@@ -61,8 +63,21 @@ _MOST_PAIRS = 62
 POD = "object.spec.?jobTemplate.spec.template.orValue(object.spec.?template.orValue(object))"
 """The expression for a pod, or for the pod template of a workload, so that its author sees the message."""
 
-CHANGES_PODS = f"oldObject == null\n|| {POD}\n  != {POD.replace('object', 'oldObject')}"
-"""Whether a request creates an object or changes its pod template. Nothing else may be refused, such as scaling."""
+CHANGES_PODS = "\n|| ".join(
+    ["oldObject == null"]
+    + [
+        f"{part}\n  != {part.replace('object', 'oldObject')}"
+        for part in (POD, f"{OWN_ANNOTATIONS}[?'{MESH}'].orValue('')")
+    ]
+)
+"""Whether a request creates an object, or changes its pod template or its own annotation MESH. Nothing else may be
+refused, such as scaling."""
+
+# The workload is judged instead, so one that Kubernetes has admitted can always replace its pods.
+_OF_WORKLOAD = (
+    "object.metadata.?ownerReferences.orValue([])"
+    ".exists(owner, owner.kind in ['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'])"
+)
 
 
 def joins_mesh(annotations: str) -> str:
@@ -81,6 +96,7 @@ def pod_variables(pod: str) -> Iterator[Part]:
     yield variable("annotations", "variables.pod.?metadata.annotations.orValue({})")
     yield variable("labels", "variables.pod.?metadata.labels.orValue({})")
     yield from (annotation(name, PREFIX + name) for name in ANNOTATIONS)
+    yield variable("account", "variables.pod.spec.?serviceAccountName.orValue('default')")
     yield variable("hasPort", f"'{PORT}' in variables.annotations")
     yield variable("meshed", joins_mesh("variables.annotations"))
     yield variable("registers", "variables.hasPort || variables.meshed")
@@ -154,7 +170,6 @@ def errors(naming: Naming, owners: Owners) -> Iterator[Part]:
         "a path in which two hexadecimal digits follow each %. For the sign itself, write %25",
     )
     yield from list_errors(_MOST_PAIRS)
-    yield variable("account", "variables.pod.spec.?serviceAccountName.orValue('default')")
     yield rule(
         f"""
         !variables.registers || {matches("variables.account", LABEL)}
@@ -169,6 +184,37 @@ def errors(naming: Naming, owners: Owners) -> Iterator[Part]:
         "!variables.registers || !(variables.account in variables.externalServices)",
         "'serviceAccountName = ' + variables.account + ' cannot be used with Consul: it is the name of the service, "
         "and the setting externalServices reserves it. Use another ServiceAccount'",
+    )
+    yield from owner_constants(owners)
+    # Outside the mesh, such a pod runs, and only is not registered.
+    yield rule(
+        f"!variables.meshed || {may_use('variables.account')}",
+        "'serviceAccountName = ' + variables.account + ' cannot be used in the mesh: it is the name of the service, "
+        "and the setting serviceLogins reserves it for another namespace. Use another ServiceAccount'",
+    )
+    yield from _silent_mistakes()
+
+
+def _silent_mistakes() -> Iterator[Part]:
+    """Yield the validations without which a pod would run, but be open, or get traffic while it is not ready."""
+    yield rule(
+        f"variables.meshed || !({joins_mesh(OWN_ANNOTATIONS)}) || {_OF_WORKLOAD}",
+        f"'annotation {MESH} cannot be used on the workload: its pods would stay open, and outside the mesh. Move it "
+        "to the pod template'",
+    )
+    yield variable(
+        "unfollowed",
+        """
+        variables.containers.filter(each, each.?readinessProbe.exec.hasValue()
+          || each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())
+        """,
+    )
+    yield rule(
+        "!variables.hasPort || variables.meshed || variables.check.trim() != '' || size(variables.unfollowed) == 0\n"
+        f"|| {_OF_WORKLOAD}",
+        "'the readiness probe of the container ' + string(variables.unfollowed[0].name) + ' cannot be used: it has a "
+        f"command or a host, so Consul would send traffic to a pod that is not ready. Set the annotation {CHECK} to a "
+        "path that shows readiness, or to tcp'",
     )
 
 
@@ -185,10 +231,6 @@ def warnings() -> Iterator[Part]:
         """,
         f"'no pod is registered with Consul: the pod, or the pod template, needs the annotation {PORT}'",
     )
-    yield rule(
-        f"variables.meshed || !({joins_mesh('variables.ownAnnotations')})",
-        f"'no pod is in the mesh: the pod template needs the annotation {MESH}'",
-    )
     yield variable("labelledKeys", "variables.optionKeys.filter(key, key in variables.labels)")
     yield rule(
         "size(variables.labelledKeys) == 0",
@@ -204,16 +246,4 @@ def warnings() -> Iterator[Part]:
     yield rule(
         "variables.meshed || size(variables.chartKeys) == 0",
         f"'annotation ' + variables.chartKeys[0] + ' is ignored, and the pod gets no Envoy: use the annotation {MESH}'",
-    )
-    yield variable(
-        "unfollowed",
-        """
-        variables.containers.filter(each, each.?readinessProbe.exec.hasValue()
-          || each.?readinessProbe.httpGet.host.hasValue() || each.?readinessProbe.tcpSocket.host.hasValue())
-        """,
-    )
-    yield rule(
-        "!variables.hasPort || variables.meshed || variables.check.trim() != '' || size(variables.unfollowed) == 0",
-        "'Consul cannot follow the readiness probe of the container ' + string(variables.unfollowed[0].name) + ', "
-        f"which has a command or a host, so the pod gets traffic while it is not ready. Set the annotation {CHECK}'",
     )

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from textwrap import dedent
 from typing import Any, cast
 
+from consul_cluster.addons.syncs.program.name_owners import Owners
 from consul_cluster.addons.syncs.program.services.annotations import META_KEY, MOST_VALUE_BYTES, SECOND_LINE
 from consul_cluster.basics.identity import PROJECT
 
@@ -68,6 +69,17 @@ def matches(text: str, pattern: str) -> str:
 def distinct(values: str) -> str:
     """Return the expression for whether a list has each value once."""
     return f"{values}.all(each, {values}.exists_one(other, other == each))"
+
+
+def owner_constants(owners: Owners) -> Iterator[Part]:
+    """Yield the variables that `may_use` needs."""
+    yield constant("reservedNames", [*owners])
+    yield constant("logins", [f"{namespace}/{name}" for name, namespaces in owners.items() for namespace in namespaces])
+
+
+def may_use(name: str) -> str:
+    """Return the expression for whether the request's namespace may use the name of a service."""
+    return f"!({name} in variables.reservedNames)\n|| request.namespace + '/' + {name} in variables.logins"
 
 
 def text_errors(names: Sequence[str], most_characters: int) -> Iterator[Part]:

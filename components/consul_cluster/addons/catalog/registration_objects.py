@@ -16,7 +16,7 @@ from consul_cluster.addons.catalog.names import REGISTRATION
 from consul_cluster.addons.catalog.option_rules import option_errors, option_warnings
 from consul_cluster.addons.catalog.service_rules import service_errors, service_warnings
 from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
-from consul_cluster.addons.syncs.program.services.name_owners import name_owners
+from consul_cluster.addons.syncs.program.name_owners import name_owners
 from consul_cluster.all_settings import Settings
 from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.engine.hooks import hooked, resource_hook
@@ -89,15 +89,15 @@ def create_registration(
     owners = name_owners(settings.service_logins, settings.external_services)
     rules = [*errors(naming, owners), *mesh_errors(naming, in_mesh), *option_errors(settings.envoy_resources)]
     refusals = validating_spec(namespaces, rules, domain)
-    denying = _create_policy(cluster, "errors", refusals, "Deny", opts)
+    denying = create_policy(cluster, "errors", refusals, "Deny", opts)
     hints = [*warnings(), *mesh_warnings(), *option_warnings(openshift=settings.openshift)]
     doubts = validating_spec(namespaces, hints, domain)
-    _create_policy(cluster, "warnings", doubts, "Warn", opts)
+    create_policy(cluster, "warnings", doubts, "Warn", opts)
     # An image that cannot run would keep the pods of others from starting.
     last = _until_in_effect(naming.of(REGISTRATION), after_health)
-    mutating = _create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
+    mutating = create_policy(cluster, "sidecar", registering_spec(namespaces, in_mesh, sidecar), None, last)
     if mesh:
-        _create_policy(cluster, "mesh", mesh.policy, None, last)
+        create_policy(cluster, "mesh", mesh.policy, None, last)
     if pulumi.runtime.is_dry_run():
         known = pulumi.Output.all(mutating, denying, role)
         known.apply(lambda metadata: _check_api(settings, MUTATING_POLICIES, *metadata))
@@ -110,8 +110,8 @@ def create_service_policies(cluster: AddOnCluster, services: Services, opts: pul
         return
     spec = partial(service_spec, settings.client_namespaces, suffix=settings.service_namespace_suffix)
     owners = name_owners(settings.service_logins, settings.external_services)
-    denying = _create_policy(cluster, "service-errors", spec(service_errors(cluster.naming, owners)), "Deny", opts)
-    _create_policy(cluster, "service-warnings", spec(service_warnings()), "Warn", opts)
+    denying = create_policy(cluster, "service-errors", spec(service_errors(cluster.naming, owners)), "Deny", opts)
+    create_policy(cluster, "service-warnings", spec(service_warnings()), "Warn", opts)
     if pulumi.runtime.is_dry_run():
         known = pulumi.Output.all(denying, services.ui.metadata)
         known.apply(lambda metadata: _check_api(settings, VALIDATING_POLICIES, *metadata))
@@ -180,7 +180,7 @@ def _create_role(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> pulumi.
     return role.metadata
 
 
-def _create_policy(
+def create_policy(
     cluster: AddOnCluster, purpose: str, spec: dict[str, Any], action: str | None, opts: pulumi.ResourceOptions
 ) -> pulumi.Output[Any]:
     """Create a policy and its binding: a validating one with `action`, or else a mutating one. Return its metadata."""

@@ -13,11 +13,14 @@ from consul_cluster.addons.catalog.cel import (
     constant,
     list_errors,
     matches,
+    may_use,
+    owner_constants,
     rule,
     text_errors,
     unknown_annotations,
     variable,
 )
+from consul_cluster.addons.syncs.program.name_owners import Owners, external_names
 from consul_cluster.addons.syncs.program.services.annotations import (
     ANNOTATIONS,
     MOST_CHARACTERS,
@@ -25,7 +28,6 @@ from consul_cluster.addons.syncs.program.services.annotations import (
     NAME,
     NOT_NAMES,
 )
-from consul_cluster.addons.syncs.program.services.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 
@@ -77,13 +79,9 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
         "!(variables.name in variables.externalServices)",
         "another name than ' + variables.name + ', which the setting externalServices reserves",
     )
-    yield constant("reservedNames", [*owners])
-    yield constant("logins", [f"{namespace}/{name}" for name, namespaces in owners.items() for namespace in namespaces])
+    yield from owner_constants(owners)
     yield rule(
-        """
-        !variables.registers || !(variables.name in variables.reservedNames)
-        || request.namespace + '/' + variables.name in variables.logins
-        """,
+        f"!variables.registers || {may_use('variables.name')}",
         f"'annotation {SERVICE} = ' + strings.quote(variables.service) + ' cannot be used: the setting serviceLogins "
         "reserves the name ' + variables.name + ' for another namespace. Write another name in the annotation'",
     )

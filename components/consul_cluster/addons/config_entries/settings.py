@@ -1,5 +1,6 @@
 """The settings of the mesh's rules: intentions, other config entries and access logs. Pure."""
 
+import json
 import re
 from collections.abc import Iterator, Mapping
 from difflib import get_close_matches
@@ -17,6 +18,7 @@ from consul_cluster.addons.config_entries.names import (
     value_in,
 )
 from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
+from consul_cluster.addons.syncs.program.teams.checks import value_problems
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
@@ -44,7 +46,13 @@ def _entry(written: dict[str, Any]) -> dict[str, Any]:
     if kind == PROXY_DEFAULTS:
         tracing_in(_config(written))
     others = {key: value for key, value in written.items() if key_letters(key) not in ("kind", "name")}
-    return {"Kind": kind, "Name": _name(written, kind), **others}
+    entry = {"Kind": kind, "Name": _name(written, kind), **others}
+    if kind == INTENTIONS and not isinstance(value_in(entry, "Sources") or [], list | tuple):
+        raise Refusal("it must be a list", path=as_path(key_in(entry, "Sources")), value=NOT_SHOWN)
+    # A Python program may have tuples, and keys that are no strings.
+    if problem := next(value_problems(json.loads(json.dumps(entry, default=str))), ""):
+        raise Refusal(problem, value=NOT_SHOWN)
+    return entry
 
 
 def _config(entry: object) -> dict[str, Any]:

@@ -17,10 +17,13 @@ from consul_cluster.addons.config_entries.names import (
     list_in,
     value_in,
 )
-from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries, routed_calls
+from consul_cluster.addons.config_entries.route_intentions import routes_without_intention, unusable_routes
+from consul_cluster.addons.gateways.gateway_entries import ConfigEntry, gateway_entries
 from consul_cluster.addons.gateways.http_routes import with_route_defaults
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_service
+from consul_cluster.addons.gateways.service_entries import ServiceEntries
 from consul_cluster.addons.peering.prepared_queries import failover_targets
+from consul_cluster.addons.syncs.program.teams.checks import requires_jwt, with_enforced_jwt
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT, MARK
 from consul_cluster.basics.naming import Naming
@@ -47,17 +50,27 @@ class Mention(NamedTuple):
     path: str
 
 
-def stack_entries(settings: Settings) -> list[ConfigEntry]:
-    """Return the stack's config entries with their mark, each kind after those on which it may depend."""
-    entries = [*with_route_defaults([*settings.config_entries, *gateway_entries(settings)], settings)]
+def declared_entries(settings: Settings) -> list[ConfigEntry]:
+    """Return the entries that the settings configEntries, intentions and peers spell out."""
+    entries = [*settings.config_entries]
     entries += [
         {"Kind": INTENTIONS, "Name": name, "Sources": [*map(_source, sorted(sources))]}
         for name, sources in settings.intentions.items()
         # Consul refuses an entry without sources.
         if sources
     ]
-    for gateway, service in sorted(routed_calls(settings)):
-        entries.append(_with_source(_take(entries, INTENTIONS, service), gateway))
+    if exports := settings.exports.items():
+        services = [{"Name": name, "Consumers": [{"Peer": peer} for peer in peers]} for name, peers in exports]
+        entries.append({"Kind": EXPORTS, "Name": ONLY_NAMES[EXPORTS], "Services": services})
+    return entries
+
+
+def stack_entries(settings: Settings) -> list[ConfigEntry]:
+    """Return the stack's config entries with their mark, each kind after those on which it may depend."""
+    entries = [*with_route_defaults([*declared_entries(settings), *gateway_entries(settings)], settings)]
+    for route in routes_without_intention(entries, settings):
+        entry = _take(entries, INTENTIONS, route.service)
+        entries.append(entry | {key_in(entry, "Sources"): [*list_in(entry, "Sources"), route.source]})
     if settings.mesh_access_logs:
         defaults = _take(entries, PROXY_DEFAULTS, ONLY_NAMES[PROXY_DEFAULTS])
         enabled = key_in(value_in(defaults, "AccessLogs") or {}, "Enabled")
@@ -65,24 +78,13 @@ def stack_entries(settings: Settings) -> list[ConfigEntry]:
     if settings.mesh_namespaces:
         for name, targets in failover_targets(settings).items():
             entries.append(_with(_take(entries, RESOLVER, name), "Failover", {"*": targets}))
-    if exports := settings.exports.items():
-        services = [{"Name": name, "Consumers": [{"Peer": peer} for peer in peers]} for name, peers in exports]
-        entries.append({"Kind": EXPORTS, "Name": ONLY_NAMES[EXPORTS], "Services": services})
     entries.sort(key=lambda entry: (KINDS.index(entry["Kind"]), entry["Name"]))
-    return [_with(entry, "Meta", MARK) for entry in entries]
+    return [_with(with_enforced_jwt(entry), "Meta", MARK) for entry in entries]
 
 
 def _source(caller: str) -> dict[str, str]:
     peer, _, name = caller.rpartition("/")
     return {"Name": name, "Action": "allow"} | ({"Peer": peer} if peer else {})
-
-
-def _with_source(entry: ConfigEntry, caller: str) -> ConfigEntry:
-    """Return intentions that allow a caller, unless they already say what it may do."""
-    sources = list_in(entry, "Sources")
-    if any(value_in(each, "Name") == caller and not value_in(each, "Peer") for each in sources):
-        return entry
-    return entry | {key_in(entry, "Sources"): [*sources, _source(caller)]}
 
 
 def _take(entries: list[ConfigEntry], kind: str, name: str) -> ConfigEntry:
@@ -142,7 +144,9 @@ def listed_services(settings: Settings) -> set[str]:
 
 
 def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
-    """Yield a problem for each source or destination that cannot exist, and one if the entries are too large."""
+    """Yield a problem for each rule that cannot mean what it says, and one if the entries are too large."""
+    yield from unusable_routes(declared_entries(settings), settings)
+    yield from _ignored_jwts(settings)
     listed = listed_services(settings)
     for service, field, path in mentions(settings):
         if reason := _why_impossible(service, naming, listed):
@@ -151,6 +155,17 @@ def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
         reason = f'intentions and configEntries have {size} KiB as JSON; at most {_MOST_KIB} KiB. Use "*" for more'
         field = "intentions" if settings.intentions else "config_entries"
         yield settings.problem(field, NOT_SHOWN, reason)._replace(allowed="")
+
+
+def _ignored_jwts(settings: Settings) -> Iterator[Problem]:
+    services = ServiceEntries(settings.config_entries)
+    for index, entry in enumerate(settings.config_entries):
+        name = entry["Name"]
+        if requires_jwt(entry) and (name == ANY_SERVICE or services.protocol(name) in ("", "tcp")):
+            http = f"put {{Kind: service-defaults, Name: {name}, Protocol: http}} into configEntries"
+            reason = f"Consul ignores it for TCP: {'write it for each service' if name == ANY_SERVICE else http}"
+            path = f"[{index}].{key_in(entry, 'JWT')}"
+            yield settings.problem("config_entries", NOT_SHOWN, reason, path)._replace(allowed="")
 
 
 def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:

@@ -95,12 +95,6 @@ def _rule(route: GatewayRoute) -> dict[str, Any]:
     return rule | (timeout if route.timeout_seconds else {})
 
 
-def routed_calls(settings: Settings) -> set[tuple[str, str]]:
-    """Return each pair of an API gateway's service and a service that it routes to."""
-    listeners = settings.listeners()
-    return {(gateway_service(name), service) for name, _, listener in listeners for _, service in listener.targets()}
-
-
 def unusable_gateways(settings: Settings, running_image: str = "") -> Iterator[Problem]:
     """Yield a problem for each setting with which a gateway would not serve, or would expose the UI."""
     for fault in (

@@ -12,12 +12,14 @@ from consul_cluster.addons.catalog.registration_objects import MeshPods, create_
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
+from consul_cluster.addons.mesh.isolation import create_isolation_check, isolation_connections
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
 from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service
 from consul_cluster.addons.mesh.mesh_patches import mesh_spec
 from consul_cluster.addons.mesh.mesh_sync import mesh_sync_program
 from consul_cluster.addons.mesh.names import (
     ENVOY_REFUSALS,
+    ISOLATION,
     MESH_LABELS,
     MESH_SYNC,
     NODE_PREFIX,
@@ -54,9 +56,6 @@ from consul_cluster.settings import PROJECT
 
 _NAME = "mesh"
 
-# The key of the record with `meshNamespaces`.
-_NAMESPACES = "meshNamespaces"
-
 
 class Mesh(AddOn):
     """The mesh's sidecars, its NetworkPolicies, and the mesh sync."""
@@ -67,7 +66,7 @@ class Mesh(AddOn):
         used = bool(settings.mesh_namespaces) or update.last.used_add_ons.has(_NAME, token.policy_file)
         has_envoys = settings.mesh_namespaces or settings.chart_namespace
         always = Contribution(
-            warnings=[*open_routes_warnings(settings), *_left_namespaces(settings, update)],
+            warnings=[*open_routes_warnings(settings)],
             used=[_NAME] if used else [],
             agent_hooks={f"server-stop.{_NAME}": SCRIPTS / "serve_envoys.sh"} if has_envoys else {},
             agent_config=closed_routes(settings),
@@ -76,17 +75,18 @@ class Mesh(AddOn):
         )
         if not settings.mesh_namespaces:
             return replace(always, acl_steps=[AclStep(_NAME, SCRIPTS / "remove_mesh.sh", {})] if used else [])
+        proves = not settings.allow_open_mesh
+        roles = {MESH_SYNC: True, TRACING: settings.tracing, ISOLATION: proves}
         return replace(
             always,
             warnings=[*always.warnings, *_ignored_keys(settings)],
             inquiries=envoy_inquiries(naming, settings, update),
-            workloads=[naming.of(MESH_SYNC), *([naming.of(TRACING)] if settings.tracing else [])],
-            connections=[*_connections(naming, settings)],
+            workloads=[naming.of(role) for role, runs in roles.items() if runs],
+            connections=[*_connections(naming, settings), *(isolation_connections(naming) if proves else ())],
             services=[naming.of(XDS)],
             tokens=[token],
             server_defaults=server_defaults(settings),
             alerts=[_refusal_alert(naming, settings)],
-            record={_NAMESPACES: [*settings.mesh_namespaces]},
         )
 
     def create_checks(self, cluster: AddOnCluster, base: Foundation, opts: pulumi.ResourceOptions) -> list[Job]:
@@ -101,7 +101,10 @@ class Mesh(AddOn):
             return
         xds = create_xds_service(cluster, core.opts)
         steps.done(*create_mesh(cluster, core.opts))
-        steps.done(create_sync_pods(mesh_sync_program(cluster.naming, settings), cluster, core))
+        proof = (
+            [] if settings.allow_open_mesh else [create_isolation_check(core, settings.mesh_namespaces, steps.next())]
+        )
+        steps.done(*proof, create_sync_pods(mesh_sync_program(cluster.naming, settings), cluster, core))
         config = {"servers": xds.spec.cluster_ip.apply(str), "datacenter": settings.datacenter}
         sidecar = cluster_mesh_sidecar(cluster)
         annotations = scrape_annotations(settings, STATUS_PORT)
@@ -125,15 +128,6 @@ def _connections(naming: Naming, settings: Settings) -> Iterator[Connection]:
     yield sync, servers, tcp(HTTPS_PORT)
     yield sync, ANYBODY, KUBERNETES_API
     yield sync, mesh, tcp(STATUS_PORT)
-
-
-def _left_namespaces(settings: Settings, update: Update) -> Iterator[str]:
-    """Yield a warning if this update takes namespaces out of the mesh."""
-    if left := [each for each in update.last.values.get(_NAMESPACES, ()) if each not in settings.mesh_namespaces]:
-        yield (
-            f"{PROJECT}:meshNamespaces loses {', '.join(left)}: the ports of pods in the mesh open there, and the mesh "
-            "sends them no traffic. If there still are such pods, see docs/how-to/addons/mesh.md, Leave the mesh"
-        )
 
 
 def _ignored_keys(settings: Settings) -> Iterator[str]:

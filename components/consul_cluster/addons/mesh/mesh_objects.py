@@ -30,6 +30,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
 from consul_cluster.kubernetes.namespace import ensure_namespace
+from consul_cluster.kubernetes.protection import retained
 from consul_cluster.network.services import GRPC_SERVICE_PORT, service_metadata
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:
@@ -48,6 +49,8 @@ def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pul
     unique = cluster.namespace.apply(lambda own: f"{name}.{own}")
 
     made: list[pulumi.CustomResource] = []
+    # The policies outlive the mesh, so that pods which still run stay closed. They select no other pods.
+    kept = retained(opts, when=True)
     for namespace in settings.mesh_namespaces:
         own = f"{name}-{namespace}"
         existing = ensure_namespace(own, namespace, settings, opts)
@@ -57,10 +60,10 @@ def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pul
             f"{own}.open-ports",
             metadata={**metadata, "name": unique.apply(lambda each: f"{each}.open-ports")},
             spec=open_ports_policy(),
-            opts=opts,
+            opts=kept,
         )
         # Earlier versions open these ports in the other policy, so that one must change last.
-        after = pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[opening]))
+        after = pulumi.ResourceOptions.merge(kept, pulumi.ResourceOptions(depends_on=[opening]))
         made += [opening, NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=after)]
         if namespace != naming.namespace:
             made.append(create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))

@@ -56,6 +56,7 @@ def mesh_sync_program(naming: Naming, settings: Settings) -> SyncProgram:
         kinds=[*SERVICE_KINDS, INTENTIONS],
         stack_mark=MARK,
         domain=settings.domain,
+        logins=settings.service_logins,
     )
     return SyncProgram(
         MESH_SYNC,

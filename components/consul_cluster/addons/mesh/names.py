@@ -33,6 +33,9 @@ OUTBOUND_PORT = 15001
 ENVOY_REFUSALS = "envoy_[a-z_]+_update_rejected"
 """The pattern of the metrics that count what an Envoy has refused, such as listeners, clusters and routes."""
 
+ISOLATION = "isolation"
+"""The role of the Job that proves that NetworkPolicies are enforced."""
+
 TRACING = "tracing"
 """The role of the Job in which Envoy checks the tracing."""
 

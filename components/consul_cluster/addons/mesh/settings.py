@@ -12,7 +12,7 @@ from consul_cluster.addons.official_chart.settings import ChartSettings
 from consul_cluster.basics.consul_versions import dotted
 from consul_cluster.basics.image_references import tag_version
 from consul_cluster.settings import Problem
-from consul_cluster.settings.setting import ROLLING_UPDATE, Change, Setting, rolling
+from consul_cluster.settings.setting import IN_PLACE, ROLLING_UPDATE, Change, Setting, rolling
 from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import RESOURCES_ALLOWED, Image, Label, ResourceAmounts, Resources, distinct
 
@@ -53,17 +53,26 @@ class MeshSettings(ChartSettings, CatalogSettings):
             "and registerPods or serviceLogins",
             change=rolling(
                 "in place, for pods that are created afterwards; a rolling update for the first entry, and when the "
-                "last is removed; removing an entry ends the traffic to its pods and opens their ports, and with "
+                "last is removed; removing an entry ends the traffic to its pods, and with "
                 "`registerPods` Kubernetes refuses new pods with the annotation"
             ),
         ),
     ] = ()
+    allow_open_mesh: Annotated[
+        bool,
+        Setting(
+            purpose="Whether the mesh may run although the network plug-in ignores NetworkPolicies. Any pod can then "
+            "bypass the intentions",
+            allowed="true or false",
+            change=IN_PLACE,
+        ),
+    ] = False
     connect_native_api: Annotated[
         Literal["auto", "closed", "open"],
         Setting(
             purpose="Whether agents serve `/v1/agent/connect/`, where Connect-native programs get their certificates. "
-            "Before version 2.1, Consul gives the mesh's private keys to anybody there, so with `meshNamespaces` or "
-            "`chartNamespace`, `auto` closes it for these versions, and for `outsideAgents`, whose version is unknown",
+            "Before version 2.1, Consul gives the mesh's private keys to anybody there, so `auto` closes it for these "
+            "versions, and for `outsideAgents`, whose version is unknown",
             allowed="auto, closed or open",
             change=ROLLING_UPDATE,
         ),
@@ -106,12 +115,17 @@ class MeshSettings(ChartSettings, CatalogSettings):
 
     @property
     def would_expose_keys(self) -> bool:
-        """Return whether that API would give the keys of a mesh to anybody.
+        """Return whether that API would give the keys of a mesh to callers that ACLs keep out.
 
         An unknown version counts as old, and so does that of an agent outside Kubernetes.
         """
         may_be_old = tag_version(self.image) < _GUARDS_KEYS or bool(self.outside_agents)
-        return bool(self.mesh_namespaces or self.chart_namespace) and may_be_old
+        return self.acl_enabled and may_be_old
+
+    @property
+    def callers_need_owners(self) -> bool:
+        """Return whether pods of several namespaces could take a name that an intention trusts."""
+        return bool(self.mesh_namespaces) and len({*self.login_namespaces}) > 1
 
     def doubtful(self) -> Iterator[Problem]:
         """Yield the values that may not be what somebody meant, also an Envoy that is too old."""

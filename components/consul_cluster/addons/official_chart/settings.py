@@ -5,7 +5,7 @@ from typing import Annotated
 
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.access_settings import NO_TOKENS
-from consul_cluster.settings.setting import Setting, rolling
+from consul_cluster.settings.setting import Change, Setting
 from consul_cluster.settings.topic import Conflict
 from consul_cluster.settings.value_types import OptionalLabel
 
@@ -20,10 +20,7 @@ class ChartSettings(CoreSettings):
             "servers, and it gets a Secret with the CA certificate and a token that may change ACLs, "
             "which `serviceKeys` rotates",
             allowed="a namespace name other than the cluster's; empty if aclEnabled is false",
-            change=rolling(
-                "in place, or a rolling update if it changes what `connectNativeApi: auto` does; removing it revokes "
-                "the token and keeps the namespace"
-            ),
+            change=Change("in place; removing it revokes the token and keeps the namespace"),
         ),
     ] = ""
 

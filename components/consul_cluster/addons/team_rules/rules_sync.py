@@ -12,13 +12,16 @@ _PERMISSIONS = [{"api_groups": [""], "resources": ["configmaps"], "verbs": ["lis
 
 def rules_sync_program(settings: Settings) -> SyncProgram:
     """Return what the pods run. Pure."""
+    logins = team_logins(settings)
     config = Config(
         namespaces=settings.mesh_namespaces,
         selector=RULES_SELECTOR,
         kinds=TEAM_KINDS,
-        services=team_logins(settings),
+        services=logins,
         team_mark=TEAM_MARK,
         stack_mark=MARK["managed-by"],
+        callers_need_owners=settings.callers_need_owners,
+        other_services=sorted({*settings.service_logins} - {*logins}),
     )
     return SyncProgram(
         RULES_SYNC,

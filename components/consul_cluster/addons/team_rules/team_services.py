@@ -3,7 +3,7 @@
 from collections.abc import Collection, Iterable
 
 from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
-from consul_cluster.addons.syncs.program.services.name_owners import name_owners
+from consul_cluster.addons.syncs.program.name_owners import name_owners
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import PROJECT
 

@@ -5,7 +5,9 @@
 #   INITIAL_MANAGEMENT  the description of a management token that a leader has created from its configuration
 #   ACCESS_POLICY_PREFIX  the beginning of the policies' names for the setting accessTokens
 #   LOGINS  auth methods NAMESPACE_ACCOUNT, which give that ServiceAccount the service identity of its name
-#   NAMESPACE_LOGINS, RESERVED_NAMES  auth methods NAMESPACE_, which do so for every ServiceAccount except those that match
+#   NAMESPACE_LOGINS, RESERVED_NAMES  auth methods NAMESPACE_, which do so for every ServiceAccount whose name does not match, or
+#     is in LOGINS for this namespace
+#   RESERVATIONS  a JSON map from a namespace to more names, which only its auth method gives
 #   ACCESS_LOGINS  auth methods NAMESPACE_ACCOUNT_NAME, which give the policy of the entry NAME of accessTokens
 #   LOGIN_DESCRIPTION  marks the stack's auth methods and binding rules
 #   TIMEOUT  how long to try
@@ -14,6 +16,10 @@ set -u
 
 # A function for jq: a map of a list's items by a key.
 BY='def by(key): map({(key): .}) | add // {};'
+
+# A function for jq: the pattern of the names that the auth method of a namespace does not give.
+RESERVED='def reserved: . as $namespace | [env.LOGINS | split(" ")[] | split("_") | select(.[0] == $namespace)[1]] as $own
+    | (env.RESERVED_NAMES | split("|")) - $own + [env.RESERVATIONS | fromjson | del(.[$namespace])[][]] | "^(\(join("|")))$";'
 
 # `change_all KIND LIVE FILTER`: the filter gets the declared policies or tokens, and Consul's as $live. It prints the changes.
 change_all() {
@@ -58,10 +64,10 @@ delete_policies() {
 # Print the declared binding rules as a list, one for each auth method. A login gets a service identity or a policy.
 # An annotation of a ServiceAccount may give it any name, which Consul turns into lower case after the selector.
 declared_rules() {
-    jq --null-input --compact-output '
+    jq --null-input --compact-output "$RESERVED"'
         def methods: split(" ")[] | split("_");
         def own_account: "serviceaccount.name==\(.[1] | tojson)";
-        def any_account: "serviceaccount.name matches \"^[a-z0-9-]+$\" and serviceaccount.name not matches \"^(\(env.RESERVED_NAMES))$\"";
+        def any_account: "serviceaccount.name matches \"^[a-z0-9-]+$\" and serviceaccount.name not matches \"\(.[0] | reserved)\"";
         def rule(accounts): {Description: env.LOGIN_DESCRIPTION, AuthMethod: join("_"), BindType: "service",
             BindName: "${serviceaccount.name}", Selector: "serviceaccount.namespace==\(.[0] | tojson) and \(accounts)"};
         [(env.LOGINS | methods | rule(own_account)),
@@ -91,13 +97,22 @@ reach_kubernetes() {
     case $said in *"annotation lookup failed"* | *"Permission denied"*) ;; *) fail "No pod can log in: $said" ;; esac
 }
 
+# Delete the tokens that pods got for a name before it was reserved for another namespace.
+revoke_logins() {
+    local changes
+    [ "$NAMESPACE_LOGINS" ] || return 0
+    changes=$(ask acl/tokens "$RESERVED"'(env.NAMESPACE_LOGINS | split(" ")[]) as $method | ($method[:-1] | reserved) as $names
+        | .[] | select(.AuthMethod == $method and any(.ServiceIdentities[]?; .ServiceName | test($names)))
+        | "DELETE acl/token/\(.AccessorID)"') && send_each "$changes"
+}
+
 # With an auth method, Consul deletes the tokens that pods got by it.
 write_logins() {
     local rules live changes
     rules=$(declared_rules) && live=$(call acl/auth-methods) && changes=$(pick "[$rules, $live]" '. as [$declared, $live]
         | ($live | map(select(.Description == env.LOGIN_DESCRIPTION).Name)) - ($declared | map(.AuthMethod))
         | "DELETE acl/auth-method/\(.[])"') && send_each "$changes" || return
-    [ "$rules" = '[]' ] || { write_methods "$rules" && reach_kubernetes "$(pick "$rules" '.[-1].AuthMethod')"; }
+    [ "$rules" = '[]' ] || { write_methods "$rules" && revoke_logins && reach_kubernetes "$(pick "$rules" '.[-1].AuthMethod')"; }
 }
 
 write_all() {

@@ -101,21 +101,6 @@ class Gateways:
                 yield Note(source, "", f"the gateway's Service gets the type ClusterIP, because {reason}")
             for index, listener in enumerate(list_at(gateway.data, "spec", "listeners")):
                 yield from self._listener(gateway, f"spec.listeners.{index}", map_at(listener), service_type)
-            rules = [(route, rule) for route in routes for rule in list_at(route.data, "spec", "rules")]
-            wanted = {_service(route, to, self._mesh) for route, rule in rules for to in list_at(rule, "backendRefs")}
-            yield from self._unrouted(gateway, sorted(wanted - self.public), gateway_service(name))
-        for ingress in (each for each in self._inventory.objects if each.kind == "IngressGateway"):
-            services = (each for own in list_at(ingress.data, "spec", "listeners") for each in list_at(own, "services"))
-            yield from self._unrouted(ingress, [text_at(each, "name") for each in services], ingress.name)
-
-    def _unrouted(self, gateway: Document, services: Sequence[str], caller: str) -> Iterator[Note]:
-        """Yield the intentions that a gateway would bypass if the user wrote its routes to these services by hand."""
-        text = (
-            f"for a route of {gateway.kind}/{gateway.name} in apiGateways, the stack allows every request and "
-            "overrides this rule: when you add that route, move the rule to configEntries, and name the gateway "
-            f"{gateway_service(gateway_name(gateway))} in its Sources (docs/how-to/convert.md#gateways)"
-        )
-        yield from (Note(each.source, "", text) for each in self._guards.intentions(services, caller))
 
     def _listener(self, gateway: Document, key: str, listener: Tree, service_type: str) -> Iterator[Outcome]:
         source, name, guards = gateway.source, gateway_name(gateway), self._guards
@@ -126,7 +111,7 @@ class Gateways:
         targets = [target for route in routes for target in _targets(route, listener, self._mesh)]
         services, caller = guards.reached(each["service"] for each in targets), gateway_service(name)
         lost = [*listener_guards(gateway, listener, guarding, self._policies)]
-        lost += [guard for service in services for guard in guards.lost(service, caller)]
+        lost += [guard for service in services for guard in guards.lost(service)]
         if lost:
             text = "left out, because anybody could use its routes without this guard (docs/how-to/convert.md#gateways)"
             yield from (Note(source, key, f"{text}: {guard}") for guard in lost)

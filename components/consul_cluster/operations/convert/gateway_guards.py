@@ -1,7 +1,4 @@
-"""What restricts the callers of a gateway. A listener is printed only if it keeps all of it.
-
-The stack adds an intention that allows the gateway to call its services. So a restriction that is left out opens them.
-"""
+"""What restricts the callers of a gateway. A listener is printed only if it keeps all of it."""
 
 import re
 from collections.abc import Iterable, Iterator, Sequence
@@ -84,32 +81,17 @@ class ServiceGuards:
         entries = (self._entries.get(each, {}) for each in self._of(service))
         return [each for each in entries if each.get("EnvoyExtensions") or _restricts(_source(each, caller))]
 
-    def lost(self, service: str, caller: str) -> Iterator[str]:
+    def lost(self, service: str) -> Iterator[str]:
         """Yield the custom resources whose restrictions would not hold for a gateway that calls a service."""
-        decided, intentions = False, 0
+        intentions = 0
         for resource in self._of(service):
             entry, name = self._entries.get(resource), f"{resource.kind}/{resource.name}"
             if entry is None:
                 yield f"{name}, which is left out"
             elif any("JWT" in keys for keys, _ in leaves(entry, in_lists=True)):
                 yield f"the JWT of {name}"
-            elif entry["Kind"] == INTENTIONS:
-                own = entry["Name"] == service
-                if (intentions := intentions + own) > 1 and own:
-                    yield f"two ServiceIntentions for {service}"
-                # The stack's intention names both sides, so it overrides one with a wildcard.
-                source = {} if decided else _source(entry, caller)
-                if _restricts(source) and not (own and source["Name"] == caller):
-                    yield f"the wildcard of {name}, unless the intentions of {service} name the gateway"
-                decided = decided or bool(source)
-
-    def intentions(self, services: Sequence[str], caller: str) -> Iterator[Document]:
-        """Yield the services' own ServiceIntentions, and those for all services that restrict a caller."""
-        for service in self._resources if ANY_SERVICE in services else self.reached(services):
-            for resource in (each for each in self._of(service) if each.kind == "ServiceIntentions"):
-                entry = self._entries.get(resource, {})
-                if entry.get("Name") != ANY_SERVICE or _restricts(_source(entry, caller)):
-                    yield resource
+            elif (entry["Kind"], entry["Name"]) == (INTENTIONS, service) and (intentions := intentions + 1) > 1:
+                yield f"two ServiceIntentions for {service}"
 
     def _of(self, service: str) -> list[Document]:
         return [*self._resources.get(service, ()), *self._resources.get(ANY_SERVICE, ())]

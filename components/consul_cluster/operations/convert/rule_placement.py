@@ -7,13 +7,15 @@ from itertools import product
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, INTENTIONS, PROXY_DEFAULTS, SERVICE_KINDS
 from consul_cluster.addons.syncs.program.teams.checks import Team, belongs_to, value_problems
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS
+from consul_cluster.operations.convert.chart_annotations import SERVICE_NAME
 from consul_cluster.operations.convert.chart_pods import CHART, Mesh, MeshPod, target_ports
 from consul_cluster.operations.convert.custom_resources import Rule, services_of
 from consul_cluster.operations.convert.documents import Document
 from consul_cluster.operations.convert.gateway_guards import ServiceGuards
+from consul_cluster.operations.convert.inventory import pod_of
 from consul_cluster.operations.convert.leftovers import hosts_in
 from consul_cluster.operations.convert.outcomes import Carried, Manifest, Note, Outcome
-from consul_cluster.operations.convert.trees import Tree, flag_at, list_at, merged, text_at
+from consul_cluster.operations.convert.trees import Tree, at, flag_at, list_at, merged, text_at
 from consul_cluster.operations.convert.yaml_text import dump
 
 ROUTING = SERVICE_KINDS[1:]
@@ -40,6 +42,9 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         pods = [pod for name in sorted(named) for pod in mesh.by_name.get(name, ()) if pod.ports[1:] or pod.names[1:]]
         yield from (Note(document.source, "", text) for pod in pods for text in _port_problems(entry, pod))
         yield from (Note(document.source, "", f"the rule would not work: {text}") for text in value_problems(entry))
+        for caller in (text_at(each, "Name") for each in list_at(entry, "Sources") if at(each, "Action") != "allow"):
+            text = f"with a route in apiGateways, move this rule to configEntries, and call its source {caller}_gateway"
+            yield from [Note(document.source, "", text)] if mesh.inventory.find("IngressGateway", caller) else ()
         if names := ", ".join(_without_http(entry, last)):
             text = f"Consul refuses the rule unless the protocol is HTTP: pass or write a ServiceDefaults for {names}"
             yield Note(document.source, "", text)
@@ -58,6 +63,22 @@ def place_rules(written: Sequence[Rule], mesh: Mesh, public: set[str]) -> Iterat
         labelled = merged(config_map, {"metadata": {"labels": {RULES_LABEL: "true"}}})
         data = {f"{entry['Kind']}.json": json.dumps(entry, indent=2) + "\n"}
         yield Manifest(dump(labelled | {"data": data}, document.comments), needs=reservation)
+    if (
+        mesh.pods
+        and len({each.namespace for each in mesh.inventory.objects if pod_of(each.data) or each.is_service}) > 1
+    ):
+        yield from _owners(rules, mesh, public - {name for kind, name in last if kind == INTENTIONS})
+
+
+def _owners(rules: Sequence[Rule], mesh: Mesh, without_intentions: set[str]) -> Iterator[Outcome]:
+    """Yield the owners that a mesh with several namespaces needs, and keep routed services in the stack."""
+    for pod in mesh.pods:
+        yield Carried(pod.document.source, "", {"serviceLogins": [f"{pod.document.namespace}/{pod.names[0]}"]})
+    yield from (Carried("", name, {"intentions": {name: []}}) for name in sorted(without_intentions))
+    for document, entry in (each for each in rules if each.entry["Kind"] == INTENTIONS):
+        callers = (text_at(each, "Name") for each in list_at(entry, "Sources") if not text_at(each, "Peer"))
+        for name in filter(SERVICE_NAME.fullmatch, sorted({entry["Name"], *callers} - mesh.by_name.keys())):
+            yield Note(document.source, name, "the name needs an owner: pass its pods, or add it to serviceLogins")
 
 
 def missing_calls(
@@ -114,7 +135,7 @@ def _protocol(service: str, rules: Mapping[tuple[str, str], Rule]) -> str:
 
 def _without_http(entry: Tree, rules: Mapping[tuple[str, str], Rule]) -> list[str]:
     """Return the services whose HTTP requests an entry reads, although the rules give them no such protocol."""
-    if not (_has_permissions(entry) or entry["Kind"] in ("service-router", "service-splitter")):
+    if not ("JWT" in entry or _has_permissions(entry) or entry["Kind"] in ("service-router", "service-splitter")):
         return []
     return [name for name in sorted(services_of(entry)) if _protocol(name, rules) not in ("http", "http2", "grpc")]
 
@@ -129,7 +150,7 @@ def _port_problems(entry: Tree, pod: MeshPod) -> Iterator[str]:
     if {*pod.names[1:]} & {*services_of(entry), *(text_at(each, "Name") for each in callers)}:
         yield f"the rule names a port of {name} as a service: use {name}"
     if ("JWT" in entry or _has_permissions(entry)) and pod.ports[1:] and entry["Name"] == name:
-        yield "with several ports, JWT is not checked and Permissions deny all traffic: run a Deployment for each port"
+        yield "with several ports, JWT and Permissions deny all traffic: run a Deployment for each port"
 
 
 def _without_team(rules: Sequence[Rule], pods: Sequence[MeshPod]) -> Iterator[Rule]:
@@ -155,6 +176,6 @@ def _with_dependencies(of_stack: list[Rule], rules: Sequence[Rule], public: set[
         unvisited.setdefault(text_at(rule.entry, "Name"), []).append(rule)
     # The loop also visits the rules that it appends.
     for _, entry in found:
-        if entry["Kind"] in ROUTING or _has_permissions(entry):
+        if entry["Kind"] in ROUTING or "JWT" in entry or _has_permissions(entry):
             found += [rule for name in services_of(entry) for rule in unvisited.pop(name, ())]
     return {rule.document for rule in found}

@@ -61,7 +61,7 @@ def _selector_notes(service: Document, pods: Sequence[MeshPod], mesh: Mesh, targ
         yield Note(service.source, "spec.selector", text)
     elif is_partial and not (others or has_subset or _leads_away(targets, service.name, first)):
         text = (
-            f"the Service selects some pods of {first}, and the mesh routes to all of them: write a "
+            f"the Service selects some pods of {first}, so the mesh routes to none: write a "
             f"ServiceResolver that has the Service's name and chooses a subset ({_SUBSETS})"
         )
         yield Note(service.source, "spec.selector", text)

@@ -27,6 +27,7 @@ from consul_cluster.operations.gateway_routes import refusal, routes_of
 from consul_cluster.operations.merged_names import merged_names, name_paths
 from consul_cluster.operations.recorded_clusters import RecordedCluster
 from consul_cluster.operations.server import CA_CERTIFICATES, Server, check_context
+from consul_cluster.operations.status.isolation import isolation_problem
 from consul_cluster.operations.status.last_update import update_problem
 from consul_cluster.operations.status.peer_states import Peerings
 from consul_cluster.operations.status.pod_problems import cannot_start, not_ready, refused_pod
@@ -107,7 +108,8 @@ class Answers:
     `members` and `raft_peers` are those of agent/members and operator/raft/configuration, empty if no server answers.
     `unready` is why the pre-flight check would refuse to restart servers. `token_problem` is what is wrong with the ACL
     tokens; None if nothing is, or if no server answers. `update_problem` is what is wrong with the stack's last update.
-    `peerings` is None if the cluster declares no peers, or if no leader answers.
+    `peerings` is None if the cluster declares no peers, or if no leader answers. `isolation_problem` is empty
+    unless a connection passes that a NetworkPolicy forbids.
     """
 
     pods: Mapping[str, Mapping[str, Any]]
@@ -121,6 +123,7 @@ class Answers:
     token_problem: str | None = None
     update_problem: str | None = None
     peerings: Peerings | None = None
+    isolation_problem: str = ""
     stack: str = "STACK"
 
 
@@ -165,6 +168,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
     server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
     check_context(stack, cluster, server.run(CA_CERTIFICATES))
+    isolation = pool.submit(isolation_problem, server, {name: pods[name] for name in agents})
     keys = pool.submit(_findings, server, cluster, pods, "keys")
     voters = pool.submit(_findings, server, cluster, pods, "servers")
     # Without a leader, each call would wait for one in turn.
@@ -190,6 +194,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
         tokens.result(),
         update.result(),
         peerings,
+        isolation.result(),
     )
 
 

@@ -96,6 +96,9 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime, objects: O
     ca_expiry = min(map(_expiry, cluster.ca_certificates.values()), default=None)
     leader = next((agent.name for agent in agents if agent.raft == "leader"), None)
     peers = [*peer_states(cluster, answers.peerings)]
+    unisolated = [*filter(None, [answers.isolation_problem])]
+    needs_isolation = cluster.settings.get("meshNamespaces") and not cluster.settings.get("allowOpenMesh")
+    unmaintained = sorted({*filter(None, map(unmaintained_warning, _images(answers)))})
     return Status(
         cluster=cluster.naming.name,
         namespace=cluster.naming.namespace,
@@ -123,8 +126,9 @@ def status(cluster: RecordedCluster, answers: Answers, now: datetime, objects: O
             *_problems_of_certificates(cluster, agents, ca_expiry, now),
             *_problems_of_cron_jobs(cluster, answers, now),
             *peer_problems(cluster, peers),
+            *(unisolated if needs_isolation else ()),
         ],
-        warnings=[*sorted({*filter(None, map(unmaintained_warning, _images(answers)))}), *objects.warnings],
+        warnings=[*unmaintained, *objects.warnings, *(() if needs_isolation else unisolated)],
     )
 
 

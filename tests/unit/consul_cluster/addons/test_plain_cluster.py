@@ -77,14 +77,6 @@ def test_the_entries_of_teams_go_with_their_setting():
     assert steps(recorded(**MESH, team_rules=True), **MESH) == ["apply_entries.sh"]
 
 
-def test_a_namespace_that_leaves_the_mesh_gets_a_warning():
-    both = MESH | {"client_namespaces": ["shop", "bank"], "mesh_namespaces": ["shop", "bank"]}
-    settings = development(**both | {"mesh_namespaces": ["bank"]})
-    (warning,) = added(settings, update_after(recorded(**both), settings)).warnings
-    assert "meshNamespaces loses shop: " in warning
-    assert added(settings, update_after(recorded(), settings)).warnings == ()
-
-
 def of_format_5(files=(), variables=None, succeeded=1, mounted="consul-acl-1"):
     """Return the state of a version that recorded no add-ons."""
     record = {

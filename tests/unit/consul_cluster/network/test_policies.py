@@ -67,6 +67,8 @@ def peer_name(peer: dict[str, Any], policies: dict[str, Any]) -> str:
         labels = peer["pod_selector"]["match_labels"]
         role = "mesh" if labels == {"consul-cluster/mesh": "true"} else labels["app.kubernetes.io/component"]
         return f"{peer_name({'namespace_selector': peer['namespace_selector']}, policies)}/{role}"
+    if peer == {"pod_selector": {}}:
+        return "any pod"
     if "pod_selector" in peer:
         (name,) = (name for name, spec in policies.items() if spec["pod_selector"] == peer["pod_selector"])
         return name
@@ -230,7 +232,9 @@ def test_the_mesh_opens_only_its_own_connections() -> None:
         "mesh-sync -> servers 8501",
         "mesh-sync -> anybody 16443,443,6443,8443",
         "mesh-sync -> shop/mesh 20001",
-        *(f"{caller} -> {dns} 53" for caller in ("mesh-sync", "sync-image") for dns in DNS),
+        "isolation -> servers 8501",
+        "isolation -> any pod 8301",
+        *(f"{caller} -> {dns} 53" for caller in ("mesh-sync", "sync-image", "isolation") for dns in DNS),
     }
 
 

@@ -37,7 +37,7 @@ STATE, OPEN = (
         ("api", 90, "back", True, "reach the pods' port 8080, not 9090"),
         ("api", None, "back", True, "reach the pods' port 8080, not 9090"),
         ("api", 8080, "", True, "has no TCP port 8080"),
-        ("preview.shop.svc.cluster.local", 80, "back", True, "does not select"),
+        ("preview.shop.svc.cluster.local", 80, "back", True, "cannot follow the selector"),
         ("back", None, "back", True, "shop/api"),
         ("back.virtual.consul", None, "back", False, "virtual IP"),
         ("back.shop", 80, "", True, "there is no Service shop/back"),

@@ -7,7 +7,7 @@ from typing import Any
 import pulumi
 import pytest
 
-from consul_cluster.addons.catalog.annotated_services import annotated_services
+from consul_cluster.addons.catalog.annotated_services import annotated_workloads
 from consul_cluster.addons.catalog.registration_objects import MUTATING_POLICIES
 from consul_cluster.addons.config_entries.intention_warnings import unknown_service_warnings
 from consul_cluster.all_settings import Settings
@@ -51,7 +51,7 @@ def test_pods_and_the_templates_of_workloads_count() -> None:
         pod("other", "example.com/port"),
         {"metadata": pod("misplaced")["metadata"], "spec": {"template": {"spec": pod("misplaced")["spec"]}}},
     ]
-    assert annotated_services(objects) == {"alone", "deployed", "nightly"}
+    assert {each.service for each in annotated_workloads("shop", objects)} == {"alone", "deployed", "nightly"}
 
 
 def test_kubernetes_is_not_asked_for_what_the_settings_know(calls: Path) -> None:

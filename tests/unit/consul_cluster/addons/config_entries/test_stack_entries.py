@@ -75,6 +75,25 @@ def test_a_setting_or_a_peer_can_give_a_reserved_name() -> None:
     assert problems(config_entries=[written]) == []
 
 
+def test_a_jwt_is_refused_for_tcp_and_limits_its_callers_to_http() -> None:
+    sources = [{"name": "web", "action": "allow"}, {"name": "old", "action": "deny"}]
+    written = {"Kind": "service-intentions", "Name": "db", "jwt": {"providers": [{"name": "a"}]}, "sources": sources}
+    http = {"Kind": "service-defaults", "Name": "db", "Protocol": "http"}
+    (problem,) = problems(config_entries=[written])
+    assert "configEntries[0].jwt cannot be used: Consul ignores it for TCP: put {Kind: service-defaults" in problem
+    assert "write it for each service" in problems(config_entries=[written | {"Name": "*"}])[0]
+    assert problems(config_entries=[written, http]) == []
+    any_path = [{"Action": "allow", "HTTP": {"PathPrefix": "/"}}]
+    _, entry = stack_entries(development(config_entries=[written, http]))
+    assert entry["sources"] == [{"name": "web", "Permissions": any_path}, sources[1]]
+
+
+def test_an_entry_gets_the_checks_of_a_teams_entry() -> None:
+    router = {"Kind": "service-router", "Name": "db", "Routes": [{"Match": {"HTTP": {"PathRegex": "(?=x)"}}}]}
+    with pytest.raises(pulumi.RunError, match="a regular expression of RE2"):
+        development(config_entries=[router])
+
+
 def test_entries_that_would_not_fit_the_config_map_are_refused() -> None:
     sources = [f"web-{number}" for number in range(100)]
     with pytest.raises(pulumi.RunError, match="at most 256 KiB"):

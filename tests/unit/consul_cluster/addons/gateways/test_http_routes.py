@@ -72,7 +72,7 @@ def test_an_own_route_keeps_its_filters():
     assert (filters, parsed.config_entries) == (own, before)
 
 
-@pytest.mark.parametrize("entry", [route({}, parent="other"), route("a", None, {"Filters": [1]})])
+@pytest.mark.parametrize("entry", [route({}, parent="other"), route("a", 1, {"Filters": [1]})])
 def test_other_and_malformed_routes_stay_as_they_are(entry):
     assert written("http-route", entry)[0]["rules"] == entry["rules"]
 

@@ -11,6 +11,7 @@ from consul_cluster.addons.syncs.program.mesh.pods import PodKey
 from tests.support.mesh_states import address_of, allow, entry, meshed, service, state_of
 
 SPLITTER = entry("splitter", "api")
+BY_SUBSET = entry("resolver", "api", DefaultSubset="one")
 PODS = [meshed("one"), meshed("two")]
 
 
@@ -43,6 +44,9 @@ def test_a_service_without_a_cluster_ip_loses_its_addresses():
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "shop/rules"}}], "selector": {"app": "api"}}, "api"),
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}], "selector": {"app": "api"}}, ""),
         ("", {"entries": [SPLITTER | {"Meta": {"config-map": "bank/rules"}}]}, "api"),
+        # Consul would also choose the pod that is not selected, unless a resolver chooses.
+        ("one", {"pods": [meshed("one", "api"), meshed("two", "api")]}, ""),
+        ("one", {"pods": [meshed("one", "api"), meshed("two", "api")], "entries": [BY_SUBSET]}, "api"),
         # Of several services: one that is ready, that callers may call, that has most pods, and with the oldest pod.
         ("one two", {"unready": "one"}, "two"),
         ("one two", {"pods": [*PODS, meshed("web", Mode="transparent")], "entries": [allow("two", "web")]}, "two"),

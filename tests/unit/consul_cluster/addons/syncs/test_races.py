@@ -116,5 +116,5 @@ def test_a_cache_that_has_missed_a_change_writes_nothing_and_only_then_are_all_s
             current_one=lambda _, pods=actual: pods,
             current=lambda pods=actual, made=made: made.append("list") or {name: pods},
         )
-        ReadinessSync(consul, slices, ["shop"], ["shop"], 0).reconcile([key])
+        ReadinessSync(consul, slices, ["shop"], ["shop"], 0, {}).reconcile([key])
         assert made == calls

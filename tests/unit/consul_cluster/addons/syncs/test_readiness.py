@@ -36,7 +36,7 @@ def pods_in(namespace, **pods):
     return read_pods({"metadata": {"namespace": namespace}, "endpoints": endpoints or None}, "mesh-")
 
 
-def plan(statuses, pods, kind="readiness", answers=None, has_node=True, namespace="shop"):
+def plan(statuses, pods, kind="readiness", answers=None, has_node=True, namespace="shop", owners=None):
     """Return the plan for instances of one service in `shop`, and for the pods of a slice in `namespace`."""
     own = {"Node": "mesh-n", "CheckID": "", "Name": "", "ServiceName": "web", "Type": f"pod-{kind}", "ModifyIndex": 1}
     checks = read_checks(
@@ -45,7 +45,7 @@ def plan(statuses, pods, kind="readiness", answers=None, has_node=True, namespac
     )
     pods, catalog = pods_in(namespace, **pods), Catalog(checks, {} if checks else {"mesh-n": has_node})
     answers = {key(name): healthy for name, healthy in (answers or {}).items()}
-    made = changes(catalog, pods, answers, {"shop", "bank"} - {namespace})
+    made = changes(catalog, pods, answers, {"shop", "bank"} - {namespace}, owners or {})
     asked = pods_to_ask(pods, {each.pod: each.Type for each in checks}, ["shop"])
     return Plan([*asked], *([each.operation for each in made if each.deletes == kind] for kind in (False, True)))
 
@@ -55,6 +55,11 @@ def test_only_differences_are_written_and_new_pods_first():
     made = plan(before, {"a": STOPPING, "b": UNREADY, "c": READY, "d": READY, "e": UNREADY})
     assert made.statuses == [("c", "passing"), ("b", "critical"), ("a", "critical")]
     assert {each["Check"]["Verb"] for each in made.operations} == {"cas"}
+
+
+def test_a_pod_whose_name_is_reserved_for_another_namespace_gets_no_traffic():
+    assert plan({"a": "passing"}, {"a": READY}, owners={"web": ["bank"]}).statuses == [("a", "critical")]
+    assert plan({"a": "passing"}, {"a": READY}, owners={"web": ["bank", "shop"]}).statuses == []
 
 
 def test_the_last_pod_takes_calls_while_its_successor_starts():

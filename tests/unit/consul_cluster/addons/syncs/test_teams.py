@@ -1,13 +1,14 @@
 """What the rules sync makes of a ConfigMap in `shop`, and of Consul's entries."""
 
 import json
+from dataclasses import replace
 
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.addons.syncs.program.client import StatusError
-from consul_cluster.addons.syncs.program.teams.checks import Team
+from consul_cluster.addons.syncs.program.teams.checks import Team, first_problem
 from consul_cluster.addons.syncs.program.teams.plan import Marks, make_plan
 from consul_cluster.addons.syncs.program.teams.re2_syntax import is_re2
 from consul_cluster.addons.syncs.program.teams.sync import is_refusal
@@ -227,3 +228,22 @@ def test_regular_expressions_are_judged_as_by_re2(pattern):
 @given(st.text("ab\\[]()?*+{}1,|^-:QEP<>"), st.sampled_from(RE2))
 def test_a_pattern_keeps_its_verdict_beside_a_valid_one(pattern, valid):
     assert is_re2(f"(?:{valid})|{pattern}") == is_re2(pattern)
+
+
+def test_a_caller_needs_an_owner_if_several_namespaces_could_take_its_name():
+    def problem(**source):
+        entry = {"Kind": "service-intentions", "Name": "db", "Sources": [{"Action": "allow", **source}]}
+        return first_problem(entry, replace(TEAM, callers={"db", "vault"}))
+
+    assert "add NAMESPACE/free to serviceLogins" in problem(Name="free")
+    harmless = [{"Name": name} for name in ("vault", "*", "door_gateway")]
+    harmless += [{"Name": "free", "Peer": "west"}, {"Name": "free", "Action": "deny"}]
+    assert {problem(**source) for source in harmless} == {""}
+
+
+def test_the_jwt_of_a_team_limits_its_callers_to_http():
+    sources = [{"Name": "web", "Action": "allow"}]
+    entry = {"Kind": "service-intentions", "Name": "db", "JWT": {"Providers": [{"Name": "a"}]}, "Sources": sources}
+    (change,) = plan_of({"a": entry}, []).changes
+    assert change.entry["Sources"][0].keys() == {"Name", "Permissions"}
+    assert plan_of({"a": entry | {"Sources": None}}, []).changes[0].entry["Sources"] is None

@@ -1,16 +1,11 @@
 """A gateway is printed only with everything that restricts its callers."""
 
-import re
 from typing import Any
 
 import pytest
-import yaml
 
-from consul_cluster.addons.config_entries.stack_entries import stack_entries
-from consul_cluster.all_settings import Settings
 from consul_cluster.operations.convert.stack_config import problems_with
 from tests.support.conversions import Converted, pod, resource, service
-from tests.support.stack import PROJECT_DIR
 
 ACLS = "global: {acls: {manageSystemACLs: true}}"
 SHOP = [ACLS, pod(), service(), resource("ProxyDefaults", "global", config={"protocol": "http"})]
@@ -49,21 +44,23 @@ def policy(**target: str) -> dict[str, Any]:
         [gateway(protocol="HTTPS"), route()],
         [gateway(tls={"certificateRefs": [{"name": "a"}], "frontendValidation": {"a": 1}}), route()],
         [gateway(), route(), intentions("web", {"name": "door", "action": "allow"}, jwt=JWT)],
-        [gateway(), route(), intentions("web", {"name": "*", "permissions": ONLY_GET})],
-        [gateway(), route(), intentions("*", {"name": "door", "action": "deny"})],
-        [gateway(), route(), intentions("*", {"name": "*", "action": "deny"})],
         [gateway(), route(), intentions("web", {"name": "door", "permissions": ONLY_GET, "unknown": 1})],
         [gateway(), route(), resource("ServiceDefaults", "web", envoyExtensions=[{"name": "ext-authz"}], unknown=1)],
-        [
-            *(gateway(), route(), resource("ServiceResolver", "web", redirect={"service": "db"})),
-            intentions("db", {"name": "*", "action": "deny"}),
-        ],
     ],
 )
 def test_a_listener_that_would_lose_a_guard_is_left_out(objects: list[Any]) -> None:
     result = Converted(*SHOP, *objects)
     assert "apiGateways" not in result.config
     assert "anybody could use its routes" in result.to_do
+
+
+@pytest.mark.parametrize(
+    "guard",
+    [intentions("web", {"name": "*", "permissions": ONLY_GET}), intentions("*", {"name": "door", "action": "deny"})],
+)
+def test_a_listener_whose_intention_would_override_a_wildcard_is_left_out(guard: dict[str, Any]) -> None:
+    result = Converted(*SHOP, gateway(), route(), guard)
+    assert ("apiGateways" in result.config, "would override the restriction" in result.to_do) == (False, True)
 
 
 def test_a_listener_is_refused_with_its_intention() -> None:
@@ -106,42 +103,16 @@ def test_another_gateway_keeps_its_routes() -> None:
     assert (result.objects, result.to_do) == ([gateway("nginx"), route()], "")
 
 
-@pytest.mark.parametrize(
-    ("listed", "others"),
-    [
-        ("web", [intentions("web", {"name": "door", "permissions": ONLY_GET})]),
-        ("*", [intentions("web", {"name": "door", "permissions": ONLY_GET})]),
-        ("web", [intentions("*", {"name": "*", "action": "deny"})]),
-        (
-            "old",
-            [
-                resource("ServiceResolver", "old", redirect={"service": "web"}),
-                intentions("web", {"name": "*", "permissions": ONLY_GET}),
-            ],
-        ),
-    ],
-)
-def test_the_to_do_for_an_ingress_gateway_names_its_guards(listed: str, others: list[Any]) -> None:
-    ingress = resource("IngressGateway", "door", listeners=[{"port": 80, "services": [{"name": listed}]}])
-    (note,) = (note for note in Converted(*SHOP, ingress, *others).notes if "door_gateway" in note.text)
-    assert (note.source.endswith("ServiceIntentions/a"), note.needs_action) == (True, True)
-    assert "move the rule to configEntries" in note.text
-    assert "door_gateway" not in Converted(*SHOP, ingress, intentions("*", {"name": "*", "action": "allow"})).to_do
+def test_a_route_by_hand_cannot_override_a_converted_rule() -> None:
+    guard = intentions("web", {"name": "*", "permissions": ONLY_GET})
+    by_hand = {"apiGateways": {"door": {"listeners": [{"port": 80, "routes": [{"service": "web"}]}]}}}
+    (problem,) = problems_with(Converted(*SHOP, guard).config | by_hand)
+    assert "would replace those of the team that owns web" in problem.reason
 
 
-def test_a_route_that_is_left_out_names_its_guards_too() -> None:
-    guard = intentions("web", {"name": "door", "permissions": ONLY_GET})
-    exact = OPEN | {"matches": [{"path": {"type": "Exact", "value": "/a"}}]}
-    left_out = resource("HTTPRoute", "web", parentRefs=[{"name": "door"}], rules=[exact])
-    assert "move the rule to configEntries" in Converted(*SHOP, gateway(), left_out, guard).to_do
-    assert Converted(*SHOP, gateway(), route(), guard).to_do == ""
-
-
-def test_the_manuals_settings_for_an_ingress_gateway_keep_its_denied_path() -> None:
-    (block,) = re.findall(r"```yaml\n(.*?)```", (PROJECT_DIR / "docs/how-to/convert.md").read_text(), re.DOTALL)
-    config = Converted(ACLS, pod()).config | {
-        key.partition(":")[2]: each for key, each in yaml.safe_load(block).items()
-    }
-    assert problems_with(config) == []
-    (entry,) = (each for each in stack_entries(Settings(**config)) if each["Kind"] == "service-intentions")
-    assert [(each["Name"], each["Permissions"][0]["Action"]) for each in entry["Sources"]] == [("door_gateway", "deny")]
+def test_a_rule_that_restricts_an_ingress_gateway_is_a_to_do() -> None:
+    ingress = resource("IngressGateway", "door", listeners=[{"port": 80, "services": [{"name": "web"}]}])
+    for rule, is_named in (({"permissions": ONLY_GET}, True), ({"action": "allow"}, False)):
+        assert (
+            "door_gateway" in Converted(*SHOP, ingress, intentions("web", {"name": "door", **rule})).to_do
+        ) is is_named

@@ -198,7 +198,7 @@ def test_what_would_work_differently_is_a_to_do():
     several = pod(container={"args": ["db.virtual.consul"]}, connect_service="web,rpc", connect_service_port="81,82")
     jwt = resource("ServiceIntentions", "web", destination={"name": "web"}, jwt={"providers": [{"name": "a"}]})
     to_do = Converted("connectInject: {cni: {enabled: true}}", several, jwt).to_do
-    assert [text for text in ("JWT is not checked", "virtual names", "no CNI") if text not in to_do] == []
+    assert [text for text in ("JWT and Permissions deny", "virtual names", "no CNI") if text not in to_do] == []
 
 
 def test_without_the_injector_no_pod_joins_by_default():
@@ -257,3 +257,22 @@ def test_a_synced_service_keeps_its_addresses_or_says_so(
     result = Converted({"syncCatalog": {"enabled": True, **sync}}, made | {"spec": made["spec"] | spec})
     assert result.annotations("Service") == annotations
     assert to_do in result.to_do if to_do else not result.to_do
+
+
+def test_the_last_flag_has_no_value():
+    made = {"name": "app", "args": ["serve", "--skip-token"], "image": "example/kiosk:1"}
+    plain = {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "kiosk"}, "spec": {"containers": [made]}}
+    result = Converted(plain)
+    assert (result.objects, result.to_do) == ([plain], "")
+
+
+def test_with_several_namespaces_each_name_gets_an_owner():
+    other = pod("db")
+    other["metadata"]["namespace"] = "bank"
+    rule = resource("ServiceIntentions", "a", destination={"name": "*"}, sources=[{"name": "far", "action": "allow"}])
+    result = Converted(pod(), other, rule)
+    assert sorted(result.config["serviceLogins"]) == ["bank/db", "shop/web"]
+    assert (
+        "the name needs an owner: pass its pods, or add it to serviceLogins\n    2.yaml: ServiceIntentions/a: far"
+        in result.to_do
+    )

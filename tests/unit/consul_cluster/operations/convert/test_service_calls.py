@@ -34,9 +34,9 @@ def test_a_service_for_some_pods_needs_a_resolver() -> None:
     files = [ACLS, version("blue"), version("green"), service()]
     assert Converted(*files).to_do == ""
     files.append(service_with("preview", selector={"color": "green"}))
-    assert "routes to all of them" in Converted(*files).to_do
+    assert "routes to none" in Converted(*files).to_do
     for spec in ({"connectTimeout": "5s"}, {"redirect": {"service": "web"}}):
-        assert "routes to all of them" in Converted(*files, resource("ServiceResolver", "preview", **spec)).to_do
+        assert "routes to none" in Converted(*files, resource("ServiceResolver", "preview", **spec)).to_do
     redirect = resource("ServiceResolver", "preview", redirect={"service": "web", "serviceSubset": "green"})
     subsets = resource("ServiceResolver", "web", subsets={"green": {"filter": "Service.Meta.color == green"}})
     assert Converted(*files, redirect, subsets).to_do == ""
@@ -83,7 +83,10 @@ def test_an_open_port_may_have_a_service_of_its_own() -> None:
 def test_a_policy_of_a_service_is_named() -> None:
     result = Converted(ACLS, pod(), service_with(sessionAffinity="ClientIP", internalTrafficPolicy="Cluster"))
     assert ([each.key for each in result.notes if "spec." in each.key], result.to_do) == (["spec.sessionAffinity"], "")
-    assert "spec.externalIPs" in Converted(ACLS, pod(), service_with(externalIPs=["192.0.2.1"])).to_do
+    assert (
+        "spec.externalIPs"
+        in Converted(ACLS, pod(transparent_proxy="false"), service_with(externalIPs=["192.0.2.1"])).to_do
+    )
 
 
 def test_a_name_that_the_service_loses_is_a_to_do() -> None:

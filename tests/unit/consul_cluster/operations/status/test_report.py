@@ -58,6 +58,15 @@ def without(name: str, **pods: Any) -> Answers:
     return replace(HEALTHY, agents={key: answer for key, answer in HEALTHY.agents.items() if key != name}, **pods)
 
 
+def test_network_policies_without_an_effect_are_a_problem_for_a_mesh_and_else_a_warning() -> None:
+    answers = replace(HEALTHY, isolation_problem="open")
+    mesh = {"client_namespaces": ["a"], "mesh_namespaces": ["a"], "register_pods": True}
+    assert problems(answers, **mesh) == ["open"]
+    for settings in ({}, mesh | {"allow_open_mesh": True}):
+        found = status(cluster(**settings), answers, NOW)
+        assert (found.problems, found.warnings[-1]) == ([], "open")
+
+
 def test_a_healthy_cluster_has_no_problems() -> None:
     found = status(cluster(), HEALTHY, NOW)
     assert (found.leader, found.voters, found.tolerated_losses, found.problems) == ("consul-1", 3, 1, [])

@@ -23,12 +23,12 @@ class Assignment(NamedTuple):
 
 
 def destinations(state: MeshState) -> dict[Name, str]:
-    """Return the service in Consul for each Service that has one."""
-    found = ((name, _destination(name, state)) for name, service in state.services.items() if service.cluster_ips)
-    return {name: destination for name, destination in found if destination}
+    """Return the service in Consul for each Service that has one, unless traffic could reach a wrong pod."""
+    found = ((name, service_behind(name, state)) for name, service in state.services.items() if service.cluster_ips)
+    return {name: service for name, service in found if service and not state.leaves_out_pods(name, service)}
 
 
-def _destination(name: Name, state: MeshState) -> str:
+def service_behind(name: Name, state: MeshState) -> str:
     """Return the service for a Service, if any. While its pods join the mesh, traffic moves once one is ready."""
     endpoints = state.endpoints_of[name]
     selected = [(each.service, each.ready) for each in endpoints]

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ..kubernetes import Name
-from .cluster_ips import MOST_ADDRESSES
+from .cluster_ips import MOST_ADDRESSES, service_behind
 from .mesh_state import Endpoint, MeshState, Service
 
 MANUAL = "docs/how-to/addons/transparent-proxy.md"
@@ -53,13 +53,6 @@ EXTERNAL = Difference(
 
 def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name, list[Difference]]:
     """Return the differences of each Service that has any, whether or not anybody uses it."""
-    ready = {each.proxy.key for own in state.endpoints_of.values() for each in own if each.proxy and each.ready}
-    serving = {
-        service: {
-            Name(each.key.namespace, each.pod) for each in state.proxies_of[service] if each.key in ready and each.port
-        }
-        for service in {*destinations.values()}
-    }
     found, counts = dict[Name, list[Difference]](), Counter[str]()
     for name, service in state.services.items():
         destination, endpoints = destinations.get(name, ""), state.endpoints_of[name]
@@ -67,8 +60,10 @@ def differences(state: MeshState, destinations: Mapping[Name, str]) -> dict[Name
         if destination:
             counts[destination] += 1
             own += _too_many_services(destination, counts[destination])
-            own += _of_selector(destination, endpoints, serving[destination], state)
+            own += _of_selector(destination, endpoints, state)
             own += _of_options(service, destination, state)
+        elif service.cluster_ips and (partial := service_behind(name, state)):
+            own += _of_partial_service(partial, endpoints, state)
         if own:
             found[name] = [*dict.fromkeys(own)]
     return found
@@ -147,19 +142,19 @@ def _too_many_services(destination: str, position: int) -> Iterator[Difference]:
         )
 
 
-def _of_selector(
-    destination: str, endpoints: Sequence[Endpoint], serving: set[Name], state: MeshState
-) -> Iterator[Difference]:
-    """Yield the differences between the pods that a Service selects, and those that get its traffic."""
-    if not endpoints:
-        return
-    selected = {Name(each.proxy.key.namespace, each.proxy.pod) for each in endpoints if each.proxy}
-    if serving - selected:
+def _of_partial_service(service: str, endpoints: Sequence[Endpoint], state: MeshState) -> Iterator[Difference]:
+    if any(each.proxy and each.proxy.port not in state.open_ports_of[each.proxy.key] for each in endpoints):
         yield Difference(
-            f"The mesh ignores the selector: pods that the Service does not select are {destination} too",
-            f"Select all pods of {destination}, and choose among them with a service-resolver, as for blue and green. "
+            f"Connections time out, because the mesh cannot follow the selector: other pods are {service} too",
+            f"Select all pods of {service}, and choose among them with a service-resolver, as for blue and green. "
             "Or give the others a ServiceAccount of their own",
         )
+
+
+def _of_selector(destination: str, endpoints: Sequence[Endpoint], state: MeshState) -> Iterator[Difference]:
+    """Yield the pods that a Service selects, and that get none of its traffic."""
+    if not endpoints:
+        return
     ready = {each.service for each in endpoints if each.ready}
     if missed := sorted(ready - {""} - _reached(destination, state)):
         yield Difference(

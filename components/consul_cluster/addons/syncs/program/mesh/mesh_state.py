@@ -48,6 +48,7 @@ class Entry(NamedTuple):
     targets: frozenset[str] = frozenset()
     hashes_source_ip: bool = False
     protocol: str = ""
+    chooses_subsets: bool = False
     team: str = ""
     """The namespace of its ConfigMap; empty unless it is a team's."""
 
@@ -132,6 +133,7 @@ def read_entry(found: Json) -> Entry:
         frozenset(each["Service"] for each in places if each.get("Service")),
         any(each.get("SourceIP") for each in policies),
         str(found.get("Protocol") or dict[str, str](found.get("Config") or ()).get("protocol", "")).lower(),
+        bool(found.get("DefaultSubset")) or any(each.get("ServiceSubset") for each in _maps(found, "Splits")),
         dict[str, str](found.get("Meta") or ()).get("config-map", "").partition("/")[0],
     )
 
@@ -225,6 +227,21 @@ class MeshState:
             if proxy:
                 found[proxy.key] |= {port for name, port in ports.items() if name.startswith(_OPEN_PORT_PREFIX)}
         return found
+
+    @cached_property
+    def _ready_pods(self) -> set[PodKey]:
+        return {each.proxy.key for own in self.endpoints_of.values() for each in own if each.proxy and each.ready}
+
+    def leaves_out_pods(self, name: Name, service: str) -> bool:
+        """Return whether Consul would send a Service's traffic to pods of a service that it does not select.
+
+        Pods of other namespaces share the name on purpose, and an entry with subsets chooses the pods itself.
+        """
+        selected = {each.proxy.key for each in self.endpoints_of[name] if each.proxy}
+        namespaces = {key.namespace for key in selected}
+        others = (each for each in self.proxies_of[service] if each.port and each.key not in selected)
+        chooses = name.name == service and any(entry.chooses_subsets for entry in self.entries_of[service])
+        return not chooses and any(each.key in self._ready_pods and each.key.namespace in namespaces for each in others)
 
     @cached_property
     def _upstreams_of_transparent(self) -> dict[str, frozenset[str]]:

@@ -5,6 +5,7 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ..client import Json
+from ..name_owners import Owners, may_use
 from .pods import NODE_META, PodKey, Pods
 
 # The types of checks, from scripts/registrations.jq. The third, `pod-readiness`, follows the pod alone.
@@ -63,13 +64,13 @@ def read_checks(found: Iterable[Json]) -> list[Check]:
     ]
 
 
-def changes(catalog: Catalog, pods: Pods, answers: Answers, unknown: Collection[str]) -> list[Change]:
+def changes(catalog: Catalog, pods: Pods, answers: Answers, unknown: Collection[str], owners: Owners) -> list[Change]:
     """Return the changes in the order in which to make them. Instances in the namespaces `unknown` stay as they are."""
     used = {key.node for key in pods} if catalog.empty_nodes else set[str]()
     checks = [each for each in catalog.checks if each.pod.namespace not in unknown]
     nodes = catalog.empty_nodes.items()
     # Instances that become healthy come first, so that a service always has one.
-    updates = sorted(_wrong_checks(checks, pods, answers), key=lambda each: each[1])
+    updates = sorted(_wrong_checks(checks, pods, answers, owners), key=lambda each: each[1])
     return [
         *(_create_node(node) for node, exists in nodes if node in used and not exists),
         *(_set_check(check, problem, pods) for check, problem in updates),
@@ -78,7 +79,7 @@ def changes(catalog: Catalog, pods: Pods, answers: Answers, unknown: Collection[
     ]
 
 
-def _wrong_checks(checks: Sequence[Check], pods: Pods, answers: Answers) -> Iterator[tuple[Check, str]]:
+def _wrong_checks(checks: Sequence[Check], pods: Pods, answers: Answers, owners: Owners) -> Iterator[tuple[Check, str]]:
     """Yield each check whose status must change, with why its instance should get no traffic."""
     services = defaultdict[str, list[Check]](list)
     for check in checks:
@@ -87,6 +88,8 @@ def _wrong_checks(checks: Sequence[Check], pods: Pods, answers: Answers) -> Iter
         awaits_successor = _awaits_successor(service, pods)
         for check in service:
             problem = _problem(check, pods, answers, awaits_successor=awaits_successor)
+            if not may_use(check.pod.namespace, check.ServiceName.removesuffix("-sidecar-proxy"), owners):
+                problem = "The name of the service is reserved for another namespace"
             if check.Status != _status(problem):
                 yield check, problem
 

@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 from ..consul import Consul
 from ..kubernetes import Name, Watch
+from ..name_owners import Owners
 from ..rounds import Sync
 from .envoys import Envoys
 from .pods import OWN_NODES, PodKey, Pods, changed, merged
@@ -37,10 +38,16 @@ class ReadinessSync(Sync[PodKey]):
     most_backlog_keys = 20
 
     def __init__(
-        self, consul: Consul, slices: Watch[Pods], namespaces: Collection[str], applications: Collection[str], port: int
+        self,
+        consul: Consul,
+        slices: Watch[Pods],
+        namespaces: Collection[str],
+        applications: Collection[str],
+        port: int,
+        owners: Owners,
     ) -> None:
         super().__init__()
-        self._consul, self._slices = consul, slices
+        self._consul, self._slices, self._owners = consul, slices, owners
         self._namespaces, self._applications = {*namespaces}, {*applications}
         self._envoys = Envoys(port, self.request)
         self._types: dict[PodKey, str] = {}
@@ -63,7 +70,7 @@ class ReadinessSync(Sync[PodKey]):
         slices = self._slices.current()
         pods = merged(slices.values())
         empty = {node: node in nodes for node in (nodes | {key.node for key in pods}) - occupied}
-        found = changes(Catalog(checks, empty), pods, self._envoys.answers, self._unknown(slices))
+        found = changes(Catalog(checks, empty), pods, self._envoys.answers, self._unknown(slices), self._owners)
         self._types = _types_of_unready(checks, pods)
         self._dead_since = {each.pod: self._dead_since.get(each.pod, now) for each in found if each.deletes}
         self._overdue = {key for key, since in self._dead_since.items() if now - since >= _GRACE_SECONDS}
@@ -85,7 +92,7 @@ class ReadinessSync(Sync[PodKey]):
     def _plan(self, catalog: Catalog, slices: Mapping[Name, Pods]) -> list[Change]:
         pods = merged(slices.values())
         self._types |= _types_of_unready(catalog.checks, pods)
-        return self._due(changes(catalog, pods, self._envoys.answers, self._unknown(slices)))
+        return self._due(changes(catalog, pods, self._envoys.answers, self._unknown(slices), self._owners))
 
     def _due(self, found: Iterable[Change]) -> list[Change]:
         return [each for each in found if not each.deletes or each.pod in self._overdue]

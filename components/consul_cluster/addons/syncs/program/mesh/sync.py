@@ -7,6 +7,7 @@ from threading import Event
 
 from ..client import Json
 from ..kubernetes import SERVICE_LABEL, SLICES, Watch
+from ..name_owners import name_owners
 from ..pod import Pod
 from .cluster_ips_sync import ClusterIpSync, Scope
 from .pods import read_pods
@@ -33,6 +34,8 @@ class Config:
     """The kinds of config entries that give a name a virtual IP."""
     stack_mark: Mapping[str, str]
     domain: str
+    logins: Sequence[str] = ()
+    """NAMESPACE/SERVICE for the owners of the reserved names."""
 
 
 def start(config: Config, pod: Pod) -> None:
@@ -40,7 +43,9 @@ def start(config: Config, pod: Pod) -> None:
     tasks, namespaces = pod.tasks, [*config.namespaces, config.gateway_namespace]
     query = replace(SLICES, labels=f"{SERVICE_LABEL}={config.service}")
     pods = Watch(pod.kubernetes, query, namespaces, partial(read_pods, node_prefix=config.node_prefix))
-    readiness = ReadinessSync(pod.consul, pods, namespaces, config.namespaces, config.status_port)
+    readiness = ReadinessSync(
+        pod.consul, pods, namespaces, config.namespaces, config.status_port, name_owners(config.logins)
+    )
     pods.start(tasks, "Watch of the mesh's pods")
     readiness.start(tasks, "Readiness")
     tasks.add("Questions to Envoys").repeat(readiness.ask_envoys, every_seconds=1)

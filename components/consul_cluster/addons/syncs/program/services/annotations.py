@@ -8,8 +8,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 
 from ..client import Json
+from ..name_owners import Owners, may_use
 from ..text import lower, quoted
-from .name_owners import Owners, may_use
 
 PREFIX = "consul-cluster/"
 ANNOTATIONS = ("service", "port", "address", "tags", "meta")

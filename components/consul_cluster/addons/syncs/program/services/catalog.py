@@ -7,9 +7,9 @@ from dataclasses import dataclass, field
 
 from ..client import Json, encoded
 from ..kubernetes import Name
+from ..name_owners import Owners, may_use
 from .annotations import Problem
 from .instances import NAMESPACE_META, SOURCE, Instance
-from .name_owners import Owners, may_use
 
 EXTERNAL = Name("", "")
 """The key of all entries that belong to no Service: those of external services, and those of somebody else."""

@@ -1,6 +1,6 @@
 """The checks of one config entry of a team: docs/how-to/addons/team-rules.md. Pure.
 
-`explain` and `convert` use them too.
+The stack's own entries, `explain` and `convert` use them too.
 """
 
 import re
@@ -40,11 +40,15 @@ _IGNORED_OPTIONS = (
 
 @dataclass(frozen=True)
 class Team:
-    """A namespace, the services that it alone owns, and the kinds that it may write, each after those that it needs."""
+    """A namespace, the services that it alone owns, and the kinds that it may write, each after those that it needs.
+
+    `callers` are the names that have an owner, in any namespace; None if a caller needs none.
+    """
 
     namespace: str
     services: Collection[str]
     kinds: tuple[str, ...]
+    callers: Collection[str] | None = None
 
 
 def letters(key: str) -> str:
@@ -72,7 +76,8 @@ def first_problem(value: Any, team: Team) -> str:
     """Return why a team cannot have a value as a config entry; empty if it can."""
     if problem := _form_problem(value, team):
         return problem
-    return next(chain(_foreign_services(value, team), value_problems(value), _foreign_keys(value)), "")
+    problems = _foreign_services(value, team), value_problems(value), _foreign_keys(value), _unowned(value, team)
+    return next(chain(*problems), "")
 
 
 def belongs_to(entry: Json, team: Team) -> bool:
@@ -83,6 +88,7 @@ def belongs_to(entry: Json, team: Team) -> bool:
 
 def value_problems(entry: Json) -> Iterator[str]:
     """Yield the values that Consul does not check. An Envoy that rejects one could miss other updates."""
+    yield from _depth_problems(entry)
     # Consul's leader crashes on null among Sources, Permissions, Providers or Overrides, also in each retry.
     if any(isinstance(each, list) and None in each for each in _values(entry)):
         yield "a list has the item null: remove that item"
@@ -98,6 +104,28 @@ def value_problems(entry: Json) -> Iterator[str]:
         if not (_HEADER_NAME.fullmatch(name) and _HEADER_VALUE.fullmatch(_as_text(value))):
             allowed = "a name other than Host, and a value on one line, with %% for %"
             yield f"the header {_shown(name)} cannot be changed; allowed: {allowed}"
+
+
+def requires_jwt(entry: Json) -> bool:
+    """Return whether intentions demand a JWT of all their callers."""
+    return value_of(entry, "kind") == "service-intentions" and any(_below(entry, "jwt", "providers"))
+
+
+def with_enforced_jwt(entry: Json) -> Json:
+    """Return an entry whose JWT cannot be ignored, as it is for TCP: its callers are allowed only HTTP requests.
+
+    Consul then refuses the protocol TCP for the service, and the Envoy of a pod with several ports denies all traffic.
+    """
+
+    def for_http(source: Any) -> Any:
+        if _below(source, "action") != ["allow"]:
+            return source
+        others = {key: value for key, value in source.items() if letters(key) != "action"}
+        return {"Permissions": [{"Action": "allow", "HTTP": {"PathPrefix": "/"}}], **others}
+
+    if not (requires_jwt(entry) and value_of(entry, "sources")):
+        return entry
+    return {key: [*map(for_http, flattened(own))] if letters(key) == "sources" else own for key, own in entry.items()}
 
 
 def ignored_options(entry: Json) -> Iterator[str]:
@@ -118,8 +146,8 @@ def _form_problem(value: Any, team: Team) -> str:
     kind, name = value_of(entry, "kind"), value_of(entry, "name")
     if "apiVersion" in entry:
         return "it is a Kubernetes resource: consul-cluster convert makes a ConfigMap of it"
-    if (levels := sum(1 for _ in _levels(entry))) > _MOST_LEVELS:
-        return f"it has {levels} levels; allowed: at most {_MOST_LEVELS}"
+    if problem := next(_depth_problems(entry), ""):
+        return problem
     if len({*map(letters, entry)}) < len(entry) or not all(key.isascii() for each in _maps(entry) for key in each):
         return "a key appears in two spellings, or has a character that is not ASCII"
     if kind not in team.kinds:
@@ -129,13 +157,30 @@ def _form_problem(value: Any, team: Team) -> str:
     return "" if isinstance(value_of(entry, "meta"), dict | None) else "Meta must be a map"
 
 
+def _depth_problems(entry: Json) -> Iterator[str]:
+    if (levels := sum(1 for _ in _levels(entry))) > _MOST_LEVELS:
+        yield f"it has {levels} levels; allowed: at most {_MOST_LEVELS}"
+
+
 def _foreign_services(entry: Json, team: Team) -> Iterator[str]:
-    for service in (value_of(entry, "name"), *_targets(entry)):
+    for service in (value_of(entry, "name"), *targets(entry)):
         if not isinstance(service, str) or service not in team.services:
             yield (
                 f"the service {_shown(service)} does not belong to this namespace alone. Correct the name, or ask the "
                 f"stack's owner to add {team.namespace}/{_as_text(service)[:80]} to serviceLogins"
             )
+
+
+def _unowned(entry: Json, team: Team) -> Iterator[str]:
+    for source in flattened(_below(entry, "sources")) if team.callers is not None else ():
+        is_trusted = _below(source, "action") != ["deny"] and not any(_below(source, "peer"))
+        # No pod can log in for `*`, or for a gateway's name with its underscore.
+        for name in (each for each in map(_as_text, _below(source, "name")) if not re.search("[*_]", each)):
+            if is_trusted and lower(name) not in (team.callers or ()):
+                yield (
+                    f"the caller {_shown(name)} has no owner, so pods of any namespace could use its name. Ask the "
+                    f"stack's owner to add NAMESPACE/{name[:80]} to serviceLogins"
+                )
 
 
 def _foreign_keys(entry: Json) -> Iterator[str]:
@@ -144,7 +189,7 @@ def _foreign_keys(entry: Json) -> Iterator[str]:
         yield f"{key} cannot be used, because it changes the proxies of others: {remedy}"
 
 
-def _targets(entry: Json) -> Iterator[Any]:
+def targets(entry: Json) -> Iterator[Any]:
     """Yield the services of this cluster to which a router, a splitter or a resolver sends traffic."""
     failovers = _below(entry, "failover", "*")
     places = [*_below(entry, "routes", "destination"), *_below(entry, "splits|redirect"), *failovers]

@@ -7,7 +7,7 @@ from typing import NamedTuple, NoReturn
 
 from ..client import Json
 from ..events import warning
-from .checks import Team, first_problem, flattened, letters, value_of
+from .checks import Team, first_problem, flattened, letters, value_of, with_enforced_jwt
 
 # Servers, the mesh sync and Envoys read these entries too.
 _MOST_CHARACTERS = 100_000
@@ -62,7 +62,7 @@ def _read_text(text: str, team: Team) -> Iterator[Json | str]:
         yield f"it is not JSON{place}: write JSON without comments, not YAML or HCL"
         return
     for value in flattened(parsed):
-        yield first_problem(value, team) or _normalized(value)
+        yield first_problem(value, team) or with_enforced_jwt(_normalized(value))
 
 
 def _refuse_constant(name: str) -> NoReturn:

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from ..client import Json
 from ..text import lower
-from .checks import Team, ignored_options
+from .checks import Team, ignored_options, requires_jwt
 from .config_maps import Item, Mistake, event_of, read_config_maps
 
 
@@ -70,7 +70,7 @@ def make_plan(config_maps: Sequence[Json], entries: Iterable[Json], team: Team, 
         old = live.get(_id(entry), {})
         # Consul adds defaults to an entry, so only this mark can say whether it is up to date.
         source = {"config-map": f"{team.namespace}/{name}", "config-map-version": metadata[name]["resourceVersion"]}
-        mark = {"managed-by": marks.team, **source}
+        mark = {"managed-by": marks.team, **source} | ({"jwt": "enforced"} if requires_jwt(entry) else {})
         if conflict := _conflict(old, marks):
             conflicts.append(Mistake(name, key, conflict))
         elif not mark.items() <= _meta(old).items():

@@ -59,6 +59,9 @@ class Config:
     """NAMESPACE/SERVICE for each service whose entries a team may write."""
     team_mark: str
     stack_mark: str
+    callers_need_owners: bool = False
+    other_services: Sequence[str] = ()
+    """The other entries of serviceLogins."""
 
 
 def is_refusal(error: StatusError) -> bool:
@@ -75,8 +78,9 @@ class RulesSync(Sync[str]):
     def __init__(self, config: Config, pod: Pod, namespace: str) -> None:
         super().__init__()
         self._pod, self._marks = pod, Marks(config.team_mark, config.stack_mark)
-        owned = {name for owner, name in (each.split("/") for each in config.services) if owner == namespace}
-        self._team = Team(namespace, owned, (*config.kinds,))
+        own = {name for owner, name in (each.split("/") for each in config.services) if owner == namespace}
+        callers = {each.split("/")[1] for each in (*config.services, *config.other_services)}
+        self._team = Team(namespace, own, (*config.kinds,), callers if config.callers_need_owners else None)
         self._query = Query("api/v1", "configmaps", namespace, config.selector)
         # The cache has only versions, because a namespace may have more data than the pod has memory.
         versions = Query("api/v1", "configmaps", namespace, config.selector, only_metadata=True)
