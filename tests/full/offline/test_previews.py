@@ -25,7 +25,7 @@ def with_value(found, key, *rest):
     return {{**found, key: with_value(found.get(key, {{}}), *rest) if rest[1:] else rest[0]}}
 
 def skip_await(args):
-    if args.type_.endswith((":Job", ":StatefulSet")):
+    if args.type_.endswith((":Job", ":StatefulSet", ":PersistentVolume", ":PersistentVolumeClaim")):
         props = with_value(args.props, "metadata", "annotations", "pulumi.com/skipAwait", "true")
         return pulumi.ResourceTransformResult(props, args.opts)
 
