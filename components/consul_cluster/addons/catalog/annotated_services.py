@@ -4,7 +4,7 @@ import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from consul_cluster.addons.catalog.annotation_rules import MESH, PORT
+from consul_cluster.addons.catalog.annotation_rules import MESH, PORT, asks_for_mesh
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.contribution import Inquiry, Question
@@ -59,7 +59,7 @@ def annotated_workloads(namespace: str, objects: Iterable[Mapping[str, Any]]) ->
     for pod in (each["spec"].get("template", each) for each in jobs):
         annotations = pod.get("metadata", {}).get("annotations", {})
         if _ANNOTATIONS & {*annotations}:
-            meshed = annotations.get(MESH, "false").strip().lower() != "false"
+            meshed = asks_for_mesh(annotations)
             ports = [*filter(str.strip, re.split("[,\n]", annotations.get(PORT, "")))]
             yield Workload(namespace, pod["spec"].get("serviceAccountName", "default"), meshed, len(ports) > 1)
 

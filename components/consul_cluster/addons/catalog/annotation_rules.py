@@ -4,7 +4,7 @@ https://kubernetes.io/docs/reference/using-api/cel/. scripts/annotations.jq read
 They use only functions of Kubernetes 1.30: an error in them would hide the message that a later version is needed.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
 from consul_cluster.addons.catalog.cel import (
     PREFIX,
@@ -78,6 +78,11 @@ _OF_WORKLOAD = (
     "object.metadata.?ownerReferences.orValue([])"
     ".exists(owner, owner.kind in ['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job', 'CronJob'])"
 )
+
+
+def asks_for_mesh(annotations: Mapping[str, str]) -> bool:
+    """Return whether a pod's annotations ask for the mesh, as `joins_mesh` decides it in Kubernetes."""
+    return annotations.get(MESH, "false").strip().lower() != "false"
 
 
 def joins_mesh(annotations: str) -> str:

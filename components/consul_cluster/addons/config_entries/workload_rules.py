@@ -97,9 +97,10 @@ def _names_outside_mesh(settings: Settings) -> set[str]:
 
 def _trusts_all(settings: Settings) -> bool:
     """Return whether an intention sends traffic to every name, and several namespaces of the mesh could take one."""
+    if not settings.callers_need_owners or len(settings.mesh_namespaces) == 1:
+        return False
     entries = (each for each in declared_entries(settings) if (each["Kind"], each["Name"]) == (INTENTIONS, ANY_SERVICE))
-    allows = any(value_in(source, "Action") != "deny" for entry in entries for source in list_in(entry, "Sources"))
-    return allows and settings.callers_need_owners and len(settings.mesh_namespaces) > 1
+    return any(value_in(source, "Action") != "deny" for entry in entries for source in list_in(entry, "Sources"))
 
 
 def _http_services(settings: Settings) -> dict[str, tuple[str, str]]:

@@ -13,6 +13,7 @@ from consul_cluster.addons.catalog.annotation_rules import (
     OPEN_PORTS,
     PORT,
     UPSTREAMS,
+    asks_for_mesh,
 )
 from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
@@ -116,7 +117,7 @@ def name_step(service: str, namespaces: Collection[str], settings: Json) -> Iter
 
 
 def _is_meshed(pod: Json) -> bool:
-    return annotations_of(pod).get(MESH, "false").strip().lower() != "false"
+    return asks_for_mesh(annotations_of(pod))
 
 
 def logs(pod: Json, container: str) -> str:
