@@ -1,4 +1,4 @@
-"""Previews and refused updates of a stack whose objects are in a real API server, where no pod runs."""
+"""Previews and refused updates of a running cluster. No test changes its objects."""
 
 import json
 import re
@@ -9,46 +9,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.api_server import api_server
 from tests.support.secrets import secrets, shows
-from tests.support.stack import PROJECT_DIR, Stack
-from tests.support.ways import automated, project_with
-
-# The stack's program, which waits for no pod.
-PROGRAM = f"""
-import runpy, sys
-import pulumi
-
-def with_value(found, key, *rest):
-    if isinstance(found, pulumi.Output):
-        return found.apply(lambda known: with_value(known, key, *rest))
-    return {{**found, key: with_value(found.get(key, {{}}), *rest) if rest[1:] else rest[0]}}
-
-def skip_await(args):
-    if args.type_.endswith((":Job", ":StatefulSet", ":PersistentVolume", ":PersistentVolumeClaim")):
-        props = with_value(args.props, "metadata", "annotations", "pulumi.com/skipAwait", "true")
-        return pulumi.ResourceTransformResult(props, args.opts)
-
-pulumi.runtime.register_resource_transform(skip_await)
-sys.path.insert(0, "{PROJECT_DIR}")
-runpy.run_path("{PROJECT_DIR / "__main__.py"}")
-"""
-
-
-def node(name):
-    return {"apiVersion": "v1", "kind": "Node", "metadata": {"name": name, "labels": {"kubernetes.io/hostname": name}}}
-
-
-@pytest.fixture(scope="module")
-def stack(tmp_path_factory):
-    """Yield a stack after its first update. No test changes its objects."""
-    folder = tmp_path_factory.mktemp("running")
-    with api_server(tmp_path_factory.mktemp("kubernetes")) as server:
-        server.apply(None, *(node(name) for name in "abc"))
-        stack = Stack(folder / "stack", kubeconfig=server.kubeconfig, project=project_with(folder / "project", PROGRAM))
-        stack.configure({"environment": "development", "storageNodes": ["a", "b", "c"]})
-        stack.up()
-        yield stack
+from tests.support.stack import Stack
+from tests.support.ways import automated
 
 
 def test_a_preview_needs_no_cluster_and_shows_no_secret(stack: Stack, monkeypatch: pytest.MonkeyPatch) -> None:
