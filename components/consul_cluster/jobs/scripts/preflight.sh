@@ -361,7 +361,8 @@ main() {
     local counts
     case ${1-} in
     servers) unready_servers "$(look_at_all)" ;;
-    keys) [ -z "$GOSSIP_FINGERPRINTS" ] || ! counts=$(key_counts) || unready_keys "$counts" ;;
+    # A member can miss a question, which travels by UDP.
+    keys) [ -z "$GOSSIP_FINGERPRINTS" ] || ! counts=$(key_counts 2>/dev/null || key_counts) || unready_keys "$counts" ;;
     *) update ;;
     esac
 }
