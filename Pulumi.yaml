@@ -47,12 +47,7 @@ config:
     default: 3
   serverResources:
     description: A server's resource requests and limits, which replace the default as a whole
-    default:
-      requests:
-        cpu: 100m
-        memory: 128Mi
-      limits:
-        memory: 512Mi
+    default: ''
   storageSize:
     type: string
     description: The size of a server's volume
@@ -87,12 +82,7 @@ config:
     default: 0
   clientResources:
     description: A client's resource requests and limits, which replace the default as a whole
-    default:
-      requests:
-        cpu: 50m
-        memory: 64Mi
-      limits:
-        memory: 256Mi
+    default: ''
   caValidityHours:
     description: 'The validity of the CA certificate, in hours (default: 10 years)'
     default: 87600

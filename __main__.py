@@ -9,10 +9,7 @@ gc.set_threshold(100_000)
 import pulumi
 
 from components import ConsulCluster, Settings
-from consul_cluster.engine.debug_messages import drop_debug_messages
-from consul_cluster.engine.stack import stack_config
 
-drop_debug_messages()
-cluster = ConsulCluster("consul", Settings.of_stack(*stack_config(), pulumi.get_project()))
+cluster = ConsulCluster("consul", Settings.from_config(pulumi.get_project()))
 for name, value in cluster.outputs().items():
     pulumi.export(name, value)

@@ -1,12 +1,14 @@
 """The provider that the engine calls to create a ConsulCluster."""
 
 import json
+from typing import Any
 
 import pulumi
 from pulumi.provider import ConstructResult, Provider
 
+from consul_cluster.all_settings import Settings
 from consul_cluster.component import ConsulCluster
-from plugin.arguments import settings_from
+from consul_cluster.settings import SettingsError
 from plugin.schema import TYPE, VERSION, package_schema
 
 
@@ -35,6 +37,16 @@ class ConsulProvider(Provider):
         except pulumi.RunError as error:
             raise _error(str(error)) from None
         return ConstructResult(cluster.urn, cluster.outputs())
+
+
+def settings_from(inputs: pulumi.Inputs) -> Settings:
+    """Return the settings for the arguments. Raises SettingsError, which names them in camelCase."""
+    # As outputs, whose whole numbers become integers.
+    outputs: Any = {key: pulumi.Output.from_input(value) for key, value in inputs.items()}
+    try:
+        return Settings(**outputs).in_camel_case()
+    except SettingsError as error:
+        raise SettingsError(error.problems) from None
 
 
 def _error(message: str) -> pulumi.InputPropertiesError:

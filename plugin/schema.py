@@ -71,23 +71,17 @@ def _object(model: Schema) -> Schema:
 
 
 def _property(spec: Schema) -> Schema:
-    """Return the Pulumi type for a JSON schema.
-
-    It is `plain`, because settings are validated before any resource's output is known.
-    """
+    """Return the Pulumi type for a JSON schema."""
     if "anyOf" in spec:
         spec, *others = [each for each in spec["anyOf"] if each != {"type": "null"}]
         if others:
-            return {"oneOf": [*map(_property, [spec, *others])], "plain": True}
+            return {"oneOf": [*map(_property, [spec, *others])]}
     if "$ref" in spec:
-        return {"$ref": f"#/types/{_token(spec['$ref'].rpartition('/')[2])}", "plain": True}
+        return {"$ref": f"#/types/{_token(spec['$ref'].rpartition('/')[2])}"}
     if spec.get("additionalProperties") is True:
-        return {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}, "plain": True}
+        return {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}}
     elements = {key: _property(spec[key]) for key in ("items", "additionalProperties") if key in spec}
-    if "$ref" in (values := elements.get("additionalProperties", {})):
-        # For a map of plain objects, the Go SDK would use a type that its generator does not write.
-        del values["plain"]
-    return {"type": spec["type"], "plain": True, **elements}
+    return {"type": spec["type"], **elements}
 
 
 def _description(entry: Entry) -> str:

@@ -1,4 +1,4 @@
-"""Generate the reference: the settings, outputs and refused changes, in Pulumi.yaml and docs/, from their declarations.
+"""Generate the reference of settings, outputs and refused changes, and the arguments' types.
 
 `python -m tools.reference` writes the files, `python -m tools.reference --check` fails if one is stale.
 """
@@ -18,6 +18,7 @@ from consul_cluster.changes.live_refusals import LIVE_REFUSALS
 from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry
+from tools.argument_types import ARGS, args_module
 
 CONTRACT = "docs/reference/outputs-contract.json"
 COMMAND = "make docs"
@@ -44,9 +45,8 @@ def config_block(entries: Iterable[Entry]) -> str:
     """Return the `config:` block of Pulumi.yaml, with strings as the only types."""
     config: dict[str, dict[str, Any]] = {}
     for entry in entries:
-        is_string = entry.required or isinstance(entry.default, str)
         config[entry.key] = {
-            **({"type": "string"} if is_string else {}),
+            **({"type": "string"} if entry.is_string else {}),
             "description": entry.setting.purpose,
             # Without a default, the engine would demand the key under the project's name, also in a renamed project.
             "default": "" if entry.blank_if_unset else entry.default_value(),
@@ -132,6 +132,7 @@ def rendered_files(root: Path) -> dict[str, str]:
             f"{CONTRACT}: {'; '.join(broken)}. Programs rely on it: keep the output as it was, or change this file by "
             "hand and tell the users"
         )
+    rendered[ARGS] = args_module()
     rendered[CONTRACT] = json.dumps(promises, indent=2) + "\n"
     return rendered
 
@@ -167,6 +168,8 @@ def _default(entry: Entry) -> str:
     if entry.required:
         return "required"
     value = entry.default_value()
+    if entry.setting.in_production:
+        return f"`{json.dumps(value)}`; in production `{json.dumps(entry.default_value(production=True))}`"
     return f"`{value}`" if isinstance(value, str) and value else f"`{json.dumps(value)}`"
 
 

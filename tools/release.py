@@ -25,6 +25,14 @@ _FROM_A_RELEASE = {
 }
 """Commands that work in a clone without tags, and what the first release writes in their place."""
 
+_URLS = """
+[project.urls]
+Source = "https://{address}"
+Documentation = "https://{address}/tree/v{version}/docs"
+Changelog = "https://{address}/blob/v{version}/CHANGELOG.md"
+Issues = "https://{address}/issues"
+"""
+
 _DESCRIPTION = "components/README.md"
 """The package's description. It is read outside the repository, so a release makes its links absolute."""
 
@@ -55,10 +63,12 @@ def as_notes(changes: str, base: str) -> str:
 def write_version(root: Path, address: str, version: str) -> None:
     """Write the version into pyproject.toml, and the repository's address and the version into all links to it.
 
-    `address` is without the scheme, such as `github.com/owner/name`. pyproject.toml has the address that is replaced:
-    before the first release a placeholder, and in a fork that of the original.
+    `address` is without the scheme, such as `github.com/owner/name`. The first release adds the links to
+    pyproject.toml. In a fork, the address of the original is replaced.
     """
     pyproject = root / "pyproject.toml"
+    if "urls" not in tomllib.loads(text := pyproject.read_text())["project"]:
+        pyproject.write_text(text + _URLS.format(address=address, version=version))
     old = tomllib.loads(pyproject.read_text())["project"]["urls"]["Source"].removeprefix("https://")
     # The address, and what a link has before the version. Another repository's name may begin with this one's.
     link = re.compile(rf"""{re.escape(old)}(?![\w-])(?:([^\s)"]*?[@/]v)\d+\.\d+\.\d+)?""")

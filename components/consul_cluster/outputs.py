@@ -12,6 +12,7 @@ from types import NoneType
 from typing import Any, NamedTuple, get_args, get_origin, get_type_hints
 
 import pulumi
+from pulumi_kubernetes.core.v1 import Service
 from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
@@ -26,7 +27,7 @@ from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.engine.mocks import is_mocked
 from consul_cluster.jobs.evidence import Evidence
 from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.network.services import Services, coredns_block, dns_host
+from consul_cluster.network.services import coredns_block, dns_host
 from consul_cluster.trust.authority import AgentCertificates, Authority
 from consul_cluster.trust.keys import Keys
 
@@ -44,7 +45,7 @@ class Parts:
     authority: Authority
     certificates: AgentCertificates | None
     files: AgentFiles
-    services: Services
+    dns: Service
     tokens: pulumi.Output[dict[str, str]] | None
     evidence: Evidence
     routed: pulumi.Output[bool]
@@ -166,14 +167,12 @@ class Outputs:
         )
     )
     dns_address: pulumi.Output[str] = field(
-        metadata=_public(
-            "Consul's DNS inside Kubernetes, `address:53`.", lambda parts: parts.services.dns.spec.apply(_dns)
-        )
+        metadata=_public("Consul's DNS inside Kubernetes, `address:53`.", lambda parts: parts.dns.spec.apply(_dns))
     )
     coredns_block: pulumi.Output[str] = field(
         metadata=_public(
             "The server block with which CoreDNS forwards Consul's names to `dnsAddress`.",
-            lambda parts: coredns_block(parts.cluster, parts.services),
+            lambda parts: coredns_block(parts.cluster, parts.dns),
         )
     )
     ca_certificate: pulumi.Output[str] = field(

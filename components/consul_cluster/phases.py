@@ -7,6 +7,7 @@ from operator import itemgetter
 import pulumi
 from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
+from pulumi_kubernetes.core.v1 import Service
 
 from consul_cluster.agents.agent_files import (
     AgentFiles,
@@ -17,7 +18,7 @@ from consul_cluster.agents.agent_files import (
     fill_secrets,
     mark_formed,
 )
-from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers, revision
+from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers
 from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
 from consul_cluster.changes.guard import create_guard, mark_healthy
 from consul_cluster.changes.record import USED_ADD_ONS, Accessors
@@ -32,6 +33,7 @@ from consul_cluster.jobs.evidence import Evidence, gather_evidence, has_host, ha
 from consul_cluster.jobs.health_check import Expected, create_health_check, expect
 from consul_cluster.jobs.logout import create_logout
 from consul_cluster.jobs.preflight import create_preflight
+from consul_cluster.kubernetes.annotations import revision
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
 from consul_cluster.kubernetes.lock import create_lock, create_lock_policy
@@ -41,7 +43,7 @@ from consul_cluster.kubernetes.protection import protected
 from consul_cluster.kubernetes.service_accounts import create_service_accounts
 from consul_cluster.live.retention import retain_volumes
 from consul_cluster.network.policies import create_network_policies
-from consul_cluster.network.services import Services, create_services
+from consul_cluster.network.services import Services, create_dns_service, create_services
 from consul_cluster.network.ui_access import announce_ui
 from consul_cluster.network.ui_ingress import create_ui_ingress
 from consul_cluster.network.ui_route import create_gke_health_check, create_ui_route
@@ -97,9 +99,10 @@ class Prepared:
 
 @dataclass(frozen=True)
 class Agents:
-    """The agents, their configuration, what the health check expects, their ACL Job, and whether they run."""
+    """The agents, their DNS and configuration, what the health check expects, their ACL Job, and whether they run."""
 
     servers: StatefulSet
+    dns: Service
     files: AgentFiles
     expected: Expected
     acl_jobs: Sequence[Job]
@@ -118,6 +121,7 @@ class HealthyCore:
     added: Contribution
     authority: Authority
     services: Services
+    dns: Service
     files: AgentFiles
     acl: Acl | None
     tokens: pulumi.Output[dict[str, str]] | None
@@ -203,11 +207,12 @@ def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: St
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
     servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
     steps.done(servers)
+    dns = create_dns_service(cluster, base.opts if cluster.update.lost_dns else steps.next())
     acl_jobs = prepared.acl_jobs or _run_acl_job(base, files, checked, after=[servers])
     clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
     evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)
-    return Agents(servers, files, expected, acl_jobs, evidence)
+    return Agents(servers, dns, files, expected, acl_jobs, evidence)
 
 
 def _run_acl_job(base: Foundation, files: AgentFiles, checked: Checked, after: Sequence[StatefulSet]) -> list[Job]:
@@ -219,7 +224,7 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
     """Run the health check. Return the mark of a healthy cluster."""
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
     job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
-    opts = protected(steps.next(job), when=settings.production)
+    opts = protected(steps.next(job), when=cluster.update.protects_keys)
     checks = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
     healthy = mark_healthy(cluster.naming.name, settings, cluster.update, checks, opts)
     steps.done(healthy)
@@ -244,7 +249,7 @@ def open_up(plan: Plan, base: Foundation, agents: Agents, healthy: pulumi.Stash,
         authority=authority,
         certificates=base.certificates,
         files=agents.files,
-        services=base.services,
+        dns=agents.dns,
         tokens=acl.current_secret_ids() if acl else None,
         evidence=agents.evidence,
         routed=has_hostname(route, host) if route else has_host(ingress, host),
@@ -270,6 +275,7 @@ def healthy_core(base: Foundation, agents: Agents, healthy: pulumi.Stash, steps:
         added=base.added,
         authority=base.authority,
         services=base.services,
+        dns=agents.dns,
         files=agents.files,
         acl=base.acl,
         tokens=tokens,

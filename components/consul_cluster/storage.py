@@ -81,7 +81,7 @@ def create_storage(cluster: Cluster, opts: pulumi.ResourceOptions) -> Storage:
         return Storage(name, volumes, claims, template, None)
 
     # Each cluster gets a new folder: a destroyed cluster may have left its data, with other keys, on the same disk.
-    folder = random.RandomId(f"{naming.name}-storage", byte_length=4, opts=protected(opts, when=settings.production))
+    folder = random.RandomId(f"{naming.name}-storage", byte_length=4, opts=protected(opts, when=update.protects_keys))
     path = computed(folder.hex).apply(lambda id_: f"{naming.namespace}-{id_}{suffix}/$(POD_NAME)")
     return Storage(name, volumes, claims, template, path)
 

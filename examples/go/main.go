@@ -8,12 +8,12 @@ import (
 func main() {
 	pulumi.Run(func(ctx *pulumi.Context) error {
 		consul, err := consulcluster.NewConsulCluster(ctx, "consul", &consulcluster.ConsulClusterArgs{
-			Environment:      "development",
-			StorageClass:     pulumi.StringRef("standard"),
-			ClientNamespaces: []string{"web"},
-			ServiceTokens:    []string{"web"},
-			AccessTokens: map[string]consulcluster.AccessTokenInput{
-				"worker": consulcluster.AccessTokenArgs{Keys: map[string]string{"worker/": "write"}, Sessions: "write"},
+			Environment:      pulumi.String("development"),
+			StorageClass:     pulumi.String("standard"),
+			ClientNamespaces: pulumi.ToStringArray([]string{"web"}),
+			ServiceTokens:    pulumi.ToStringArray([]string{"web"}),
+			AccessTokens: consulcluster.AccessTokenMap{
+				"worker": consulcluster.AccessTokenArgs{Keys: pulumi.StringMap{"worker/": pulumi.String("write")}, Sessions: pulumi.String("write")},
 			},
 		})
 		if err != nil {

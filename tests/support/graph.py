@@ -202,7 +202,7 @@ def _declared(settings: str, state: str, name: str) -> Recorder:
 
     @pulumi.runtime.test
     def program() -> pulumi.Output[None]:
-        cluster = ConsulCluster(name, Settings.model_validate_json(settings))
+        cluster = ConsulCluster(name, Settings.model_validate_json(settings).in_camel_case())
         return pulumi.Output.all(**cluster.outputs()).apply(recorder.outputs.update)
 
     try:

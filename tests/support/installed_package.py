@@ -69,7 +69,7 @@ def documented_program(page: str) -> tuple[str, dict[str, Any]]:
     blocks = re.findall(r"^```python\n(.*?)^```", (PROJECT_DIR / page).read_text(), re.DOTALL | re.MULTILINE)
     (program,) = [block for block in blocks if "from consul_cluster import" in block]
     calls = [node for node in ast.walk(ast.parse(program)) if isinstance(node, ast.Call)]
-    (settings,) = [call for call in calls if ast.unparse(call.func) == "Settings"]
+    (settings,) = [call for call in calls if ast.unparse(call.func) == "Settings.from_config"]
     return program, {to_camel(each.arg): ast.literal_eval(each.value) for each in settings.keywords if each.arg}
 
 

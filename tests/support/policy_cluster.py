@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from policy.consul_policies import (
+from consul_cluster.policy import (
     acls,
     disruption,
     exposure,
@@ -17,8 +17,8 @@ from policy.consul_policies import (
     sound_quorum,
     tls_verification,
 )
-from policy.consul_policies.resources import Resource, Violation
-from policy.consul_policies.values import Secret
+from consul_cluster.policy.resources import Resource, Violation
+from consul_cluster.policy.values import Secret
 
 CHECKS: Sequence[Callable[[Sequence[Resource]], Iterator[Violation]]] = (
     exposure.exposed_ui,

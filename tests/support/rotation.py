@@ -14,6 +14,7 @@ from consul_cluster.operations.rotation import steps
 from consul_cluster.operations.rotation.steps import Target
 from consul_cluster.operations.server import Server
 from consul_cluster.operations.terminal import OperationError, TerminalError
+from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import development
 
 SERVER = Server(Naming("consul", "shop"))
@@ -32,6 +33,9 @@ class Stack:
     late: int = 9
     """The number of the update that fails after the agents have confirmed it."""
     reads_setting: bool = True
+    has_keys: bool = True
+    """Whether the configuration has the keys, as with the defaults in Pulumi.yaml."""
+    record: dict[str, Any] = field(default_factory=dict[str, Any])
     answer: Any = None
     vouching: list[tuple[str, str]] = field(default_factory=list[tuple[str, str]])
     """Pairs of CAs of which the first has signed the second."""
@@ -44,7 +48,8 @@ class Stack:
         assert list(command) == ["pulumi", "config", "--json", "--stack", "blue", "--config-file", "blue.yaml"]
         # Without a setting, Pulumi prints the default in Pulumi.yaml.
         value = {"value": json.dumps(self.generations or [1]), "secret": False}
-        return json.dumps({f"consul-cluster:{self.setting}": value} if self.reads_setting else {})
+        defaults = {f"consul-cluster:{setting}": {"value": "[1]"} for setting in KEY_SETTINGS}
+        return json.dumps(defaults | {f"consul-cluster:{self.setting}": value} if self.has_keys else {})
 
     def up(self, command: Sequence[str]) -> None:
         asked = [each for each in command if each != "--yes"]
@@ -65,7 +70,7 @@ class Stack:
         assert (stack, component, namespace) == ("blue", "consul", None)
         fingerprints = {"gossipKey": "fp1", "gossipKey-2": "fp2", "gossipKey-3": "fp3"}
         tokens = {"aclEnabled": True, "accessors": ["new", "management-2"], "revokedAccessors": ["old"]}
-        record = {**fingerprints, **tokens, "serverReplicas": 3.0}
+        record = {**fingerprints, **tokens, "serverReplicas": 3.0, **self.record}
         found = RecordedCluster(SERVER.naming, {}, {"consul": record, "consul-healthy": self.confirmed})
         certificates = {f"ca-{number}": f"CA {number}\n" for number in found.generations("caKeys")}
         return RecordedCluster(found.naming, certificates, found.stashes)

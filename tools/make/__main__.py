@@ -32,7 +32,7 @@ def main() -> int:
     for variable in ("cluster", "stack", "state", "venv", "kind-name"):
         parser.add_argument(f"--{variable}", required=True)
     parser.add_argument("recipe", choices=RECIPES)
-    parser.add_argument("options", nargs=argparse.REMAINDER, help="for preview only: options of tools.preview")
+    parser.add_argument("options", nargs=argparse.REMAINDER, help="for preview only: options of consul-cluster preview")
     parsed = parser.parse_args()
     state, venv = Path(parsed.state), Path(parsed.venv).absolute()
     given = Variables(parsed.cluster, parsed.stack, state, venv, parsed.kind_name, os.environ)

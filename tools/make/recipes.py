@@ -26,6 +26,7 @@ from tools.make.variables import (
     production_refusal,
     says_production,
 )
+from tools.toolchain import users_pulumi
 
 _KIND_READY_SECONDS = 300
 
@@ -148,8 +149,16 @@ def preview(given: Variables, *options: str) -> None:
     """Preview the stack. If the user has set no backend or passphrase, use those of the stack dev, or kind's own."""
     own = replace(given, cluster="kind") if given.stack == "kind" else replace(given, cluster="current", stack="dev")
     shell = _shell_environment(own)
+    if shell.get("PULUMI_BACKEND_URL") == f"file://{given.state}" and _is_logged_in(shell):
+        del shell["PULUMI_BACKEND_URL"]
     refresh = ["--refresh"] if given.cluster == "current" else []
-    _become(replace(given, environment=shell), "tools.preview", given.stack, *refresh, *options)
+    _become(replace(given, environment=shell), "consul_cluster.operations", "preview", given.stack, *refresh, *options)
+
+
+def _is_logged_in(shell: dict[str, str]) -> bool:
+    """Return whether the user has a Pulumi of their own, which is logged in to a backend."""
+    credentials = Path(shell.get("PULUMI_HOME", Path.home() / ".pulumi")) / "credentials.json"
+    return bool(users_pulumi() and credentials.exists() and json.loads(credentials.read_text()).get("current"))
 
 
 def _become(given: Variables, module: str, *arguments: str) -> NoReturn:

@@ -1,6 +1,5 @@
 """The StatefulSets of servers and clients. How agents start, restart and leave: README.md beside this file."""
 
-import hashlib
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -31,7 +30,7 @@ from consul_cluster.basics.identity import CLIENT, DAEMON_SET, REPLICAS_ANNOTATI
 from consul_cluster.consul import agent_config
 from consul_cluster.contribution import Contribution
 from consul_cluster.engine.output_values import UNKNOWN
-from consul_cluster.kubernetes.annotations import PATCH_FORCE
+from consul_cluster.kubernetes.annotations import PATCH_FORCE, revision
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import waivers
 from consul_cluster.kubernetes.protection import protected
@@ -110,13 +109,6 @@ class AgentSpecs:
     clients: StatefulSetSpecArgsDict | DaemonSetSpecArgsDict
 
 
-def revision(*specs: Mapping[str, object]) -> pulumi.Output[str]:
-    """Return a hash (16 hex digits) of the specs."""
-    return pulumi.Output.json_dumps(list(specs), sort_keys=True).apply(
-        lambda text: hashlib.sha256(text.encode()).hexdigest()[:16]
-    )
-
-
 def annotated_revision(spec: Mapping[str, object]) -> pulumi.Output[str]:
     """Return the value of REVISION_ANNOTATION. Without the claim templates, larger volumes do not change it."""
     return revision({key: value for key, value in spec.items() if key != "volume_claim_templates"})
@@ -168,6 +160,7 @@ def agent_specs(
             "CONSUL_OWN_GRPC_URL": f"https://127.0.0.1:{agent_config.GRPC_TLS_PORT}",
             "CONSUL_STAND_IN_ADDR": f"{_STAND_IN_HOST}:{agent_config.HTTP_PORT}",
             "CONSUL_STAND_IN_IP": _STAND_IN_IP,
+            "CONSUL_DNS_SERVICE_URL": f"https://{naming.host(naming.dns_service)}",
             "VOTER_FILE": agent_config.VOTER_FILE,
             "NODE_ID_FILE": agent_config.NODE_ID_FILE,
             "FORMED_FILE": f"{agent_config.CONFIG_DIR}/{agent_config.FORMED_FILE}",

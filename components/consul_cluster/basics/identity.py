@@ -54,7 +54,13 @@ def selector(labels: Mapping[str, str]) -> str:
 
 
 REVISION_ANNOTATION = f"{PROJECT}/revision"
-"""The annotation of the agents' StatefulSets and DaemonSet with the hash of their declared spec."""
+"""The annotation of each StatefulSet, DaemonSet and Deployment with the hash of its declared spec."""
+
+REAPPLIED_ANNOTATION = f"{PROJECT}/reapplied"
+"""The annotation of a workload whose declaration an update had to apply again: changes/interrupted.py."""
+
+RESTARTS = "This update restarts"
+"""The beginning of the line in which a preview names the pods that restart."""
 
 REPLICAS_ANNOTATION = f"{PROJECT}/replicas"
 """The annotation of the servers' StatefulSet with its declared replicas, which `kubectl scale` does not change."""

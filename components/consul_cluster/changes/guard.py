@@ -5,6 +5,7 @@ from typing import TYPE_CHECKING, Any
 
 import pulumi
 
+from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.changes.live_refusals import UNCONFIRMED, misleading_alias
 from consul_cluster.changes.record import ACCESSORS, MARK_SUFFIX, REVOKED_ACCESSORS, Accessors
 from consul_cluster.changes.refusals import Running, refusals
@@ -59,7 +60,7 @@ def create_guard(
             ACCESSORS: known_after(storage_classes, accessors.apply(lambda ids: sorted(ids.declared))),
             REVOKED_ACCESSORS: accessors.apply(lambda ids: sorted(ids.revoked)),
         },
-        opts=hooked(opts, hooks),
+        opts=hooked(_without_diff(opts), hooks),
     )
 
 
@@ -107,10 +108,28 @@ def mark_healthy(
         if not all([await value_of(each) for each in checks]):
             raise RefusedError(UNCONFIRMED)
 
-    hook = resource_hook(f"{name}{MARK_SUFFIX}", refuse)
-    opts = hooked(opts, pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook]))
+    async def report(_args: pulumi.ResourceHookArgs) -> None:
+        pulumi.info(verified(name, settings))
+
+    hook, reports = resource_hook(f"{name}{MARK_SUFFIX}", refuse), resource_hook(f"{name}-verified", report)
+    hooks = pulumi.ResourceHookBinding(before_create=[hook], before_update=[hook], after_create=[reports])
+    opts = hooked(_without_diff(opts), hooks)
     value = update.confirmed.following(settings.model_dump(mode="json", by_alias=True))
     return pulumi.Stash(f"{name}{MARK_SUFFIX}", input=value, opts=opts)
+
+
+def verified(name: str, settings: CoreSettings) -> str:
+    """Return what the health check has confirmed. Pure."""
+    clients = "one on each node" if settings.client_kind == DAEMON_SET else settings.client_replicas
+    return (
+        f"Verified: the cluster {name} has a leader, and all its agents are alive (voting servers: "
+        f"{settings.server_replicas}, clients: {clients}). Each serves its certificate, and has the gossip key"
+        f"{' and its ACL token' * settings.acl_enabled}"
+    )
+
+
+def _without_diff(opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
+    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(hide_diffs=["input", "output"]))
 
 
 def raise_all(refused: Iterable[str]) -> None:

@@ -1,6 +1,7 @@
 """Tell the resources of one cluster from those of a cluster with the same name below another parent."""
 
-from collections.abc import Iterator
+from collections import defaultdict
+from collections.abc import Hashable, Iterator
 from typing import NamedTuple
 
 import pulumi
@@ -13,10 +14,16 @@ from consul_cluster.changes.record import MARK_SUFFIX
 from consul_cluster.changes.stack_state import CONFIG_MAP_TYPE, STASH_TYPE, objects_in, outputs_of, qualified_type
 from consul_cluster.engine.existence import NewProviderError, NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
+from consul_cluster.engine.mocks import is_mocked
 from consul_cluster.engine.output_values import result_of, value_of
+from consul_cluster.engine.provider_config import provider_config
 from consul_cluster.engine.stack import State
+from consul_cluster.settings.placeholders import PLACEHOLDER
 
 _STACK = "pulumi:pulumi:Stack"
+
+# For each namespace, whether each of its clusters creates it.
+_claims = defaultdict[Hashable, dict[str, bool]](dict)
 
 
 class OwnState(NamedTuple):
@@ -46,6 +53,23 @@ def own_state(naming: Naming, state: State, opts: pulumi.ResourceOptions) -> Own
 
     hook = resource_hook(f"{naming.name}-alias", refuse, previews=True)
     return OwnState(clusters[moved], hooked(opts, pulumi.ResourceHookBinding(before_create=[hook])))
+
+
+def claim_namespace(naming: Naming, opts: pulumi.ResourceOptions, *, creates: bool) -> None:
+    """Raise RunError if another cluster of this program creates the same namespace too, or has the same name in it."""
+    config = result_of(provider_config(opts))
+    if config is None or is_mocked() or PLACEHOLDER.search(naming.namespace):
+        return
+    # With the Automation API, one process runs several programs.
+    place = (pulumi.runtime.get_root_resource(), naming.namespace, *sorted(config.items()))
+    for other, other_creates in _claims[place].items():
+        if other == naming.name or (creates and other_creates):
+            raise pulumi.RunError(
+                f"The clusters {other} and {naming.name} would both own the namespace {naming.namespace}, or objects "
+                "in it. Give each its own namespace; or, to share it, give them different names, and set "
+                "createNamespace to false for one"
+            )
+    _claims[place][naming.name] = creates
 
 
 def clusters_named(name: str, state: State) -> Iterator[tuple[str, State]]:

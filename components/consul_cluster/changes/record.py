@@ -35,6 +35,9 @@ SECRET_KEYS = "secretKeys"  # noqa: S105 - the name of a list of keys
 SERVER_SETTINGS = "serverSettings"
 USED_ADD_ONS = "usedAddOns"
 
+CONFIGURED_KEYS = "configuredKeys"
+"""The key of the record for the result of `configured_keys`."""
+
 USED_VARIABLE = "USED_ADD_ONS"
 """The ACL Job's variable with the names of those add-ons. A restore runs the steps of the others."""
 
@@ -177,6 +180,16 @@ def recorded_settings(settings: CoreSettings) -> dict[str, Any]:
     values = settings.model_dump(mode="json", by_alias=True)
     recorded = {key: value for key, value in values.items() if key in _RECORDED}
     return recorded | ({SECRET_KEYS: [*settings.secrets]} if settings.secrets else {})
+
+
+def configured_keys(settings: CoreSettings) -> dict[str, str]:
+    """Return, for each setting of a rotation, its key in the stack's configuration; empty if the program overrides it.
+
+    Return nothing if the program does not use `Settings.from_config`.
+    """
+    origin = settings.origin
+    keys = KEY_SETTINGS if origin.config_name else ()
+    return {key: "" if key in origin.python_keys else f"{origin.config_name}:{key}" for key in keys}
 
 
 def server_settings(settings: CoreSettings) -> dict[str, str]:

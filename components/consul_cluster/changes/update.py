@@ -9,10 +9,12 @@ import pulumi
 from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import (
+    CONFIGURED_KEYS,
     FIXED,
     SERVER_SETTINGS,
     Mark,
     Record,
+    configured_keys,
     read_record,
     recorded_settings,
     server_settings,
@@ -49,6 +51,8 @@ class Update:
     """The StorageClass of the last update, also if Kubernetes has assigned it."""
     types: frozenset[str] = frozenset()
     """The types of the cluster's resources, such as `kubernetes:core/v1:Service`."""
+    protects_keys: bool = False
+    """Whether Pulumi must not delete or replace the keys in use: in production, and with the option `protect`."""
     protects_data: bool = False
     """Whether Pulumi must not delete or replace the servers, their volumes and their namespace."""
     record: Mapping[str, Any] = field(default_factory=dict[str, Any])
@@ -67,6 +71,8 @@ class Update:
     """The number of servers in that StatefulSet."""
     outdated_servers: bool = field(default=False, compare=False)
     """Whether that StatefulSet is of a version of this program without REVISION_ANNOTATION: its servers restart."""
+    lost_dns: bool = field(default=False, compare=False)
+    """Whether a refresh has found the DNS Service of a healthy cluster deleted."""
     has_namespace: bool = False
     """Whether an earlier update has created the namespace."""
     filled_secrets: bool = False
@@ -120,10 +126,12 @@ def update_of(
     adopts: bool = False,
     connected: bool = True,
     moved: bool = False,
+    protected: bool = False,
 ) -> Update:
     """Return this update of the cluster `name`.
 
     `connected` is whether the program can read from Kubernetes, and `moved` whether agents get other addresses.
+    `protected` is the component's option `protect`.
     Raises RunError if the namespace cannot change as the settings say.
     """
     namespace, naming = settings.namespace, Naming(name, settings.namespace)
@@ -148,7 +156,8 @@ def update_of(
         servers_so_far=servers,
         storage_class=last.values.get("storageClass") or (_assigned_class(naming, last, state) if healthy else ""),
         types=frozenset(qualified_type(urn).rpartition("$")[2] for urn in state),
-        protects_data=settings.production and not starts_over,
+        protects_keys=settings.production or protected,
+        protects_data=(settings.production or protected) and not starts_over,
         record={
             **declared,
             SERVER_SETTINGS: server_settings(settings),
@@ -157,6 +166,7 @@ def update_of(
             "namespaces": namespaces,
             "interruptions": last.interruptions + (last.changes_keys or moved),
             "outsideAgents": [*settings.outside_agents],
+            CONFIGURED_KEYS: configured_keys(settings),
             # The policies accept servers without protection only while a cluster starts over.
             **({"startsOver": True} if starts_over else {}),
         },
@@ -172,6 +182,7 @@ def update_of(
         servers_uid=stateful_set.get("metadata", {}).get("uid", ""),
         running_servers=servers_in(stateful_set),
         outdated_servers=REVISION_ANNOTATION not in stateful_set.get("metadata", {}).get("annotations", ()),
+        lost_dns=healthy and not outputs_of(state, "kubernetes:core/v1:Service", naming.dns_service),
         has_namespace=has_namespace,
         filled_secrets=any(any(objects_in(state, f"{SECRET_TYPE}Patch", each, namespace)) for each in secrets),
         secrets=frozenset(each for each in secrets if any(objects_in(state, SECRET_TYPE, each, namespace))),

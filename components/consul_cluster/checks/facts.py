@@ -13,13 +13,17 @@ import pulumi
 from consul_cluster.basics.identity import INSTANCE_LABEL, selector
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer
 from consul_cluster.basics.naming import Naming
+from consul_cluster.changes.interrupted import interrupted_workloads
 from consul_cluster.changes.own_state import own_state
+from consul_cluster.changes.record import read_record
+from consul_cluster.changes.unknown_settings import with_last_values
 from consul_cluster.changes.update import ADOPTS, Update, update_of
 from consul_cluster.checks.location import Found, locate
 from consul_cluster.checks.missing_objects import with_missing_objects
+from consul_cluster.checks.project import project_notes, project_warnings
 from consul_cluster.contribution import Contribution, Question
 from consul_cluster.engine.output_values import result_of
-from consul_cluster.engine.provider_config import kubectl_of, provider_renders, provider_without_upsert
+from consul_cluster.engine.provider_config import kubectl_of, provider_renders
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
 from consul_cluster.kubernetes.lock import LOCK_TYPE, lock_obstacle
 from consul_cluster.kubernetes.platform import (
@@ -58,11 +62,11 @@ class Facts:
     """False under mocks, and in a preview that has no cluster."""
     renders: bool = False
     """Whether the provider only writes files."""
-    without_upsert: str = ""
-    """The provider's version, if it takes over no object that exists."""
+    project_warnings: Sequence[str] = ()
+    project_notes: Sequence[str] = ()
     platform: Platform = field(default_factory=Platform)
     objects: Sequence[Object] = ()
-    """The StatefulSets, Jobs, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
+    """The workloads, Jobs, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
     found: Found | None = None
     """Whose cluster the provider's Kubernetes has; None if that is unknown, or if no update has deployed keys yet."""
     lock_obstacle: str | KubectlError = ""
@@ -70,6 +74,8 @@ class Facts:
     previews: bool = False
     local_images: Mapping[str, str] = field(default_factory=dict[str, str])
     """The images of the local Kubernetes that take the place of defaults, by the setting's name."""
+    interrupted: Mapping[str, Object] = field(default_factory=dict[str, Object])
+    """The workloads that an interrupted update has changed, by URN. `state` has them too."""
     answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
     """The answer to each question, or a KubectlError."""
 
@@ -79,7 +85,9 @@ def observe(
 ) -> Facts:
     """Return the facts about the cluster of a component with these options. `contribute` is that of the add-ons."""
     require_engine()
-    return _observe(name, settings, *own_state(Naming(name, settings.namespace), read_state(), opts), contribute, {})
+    naming = Naming(name, settings.namespace)
+    state, opts = own_state(naming, read_state(), opts)
+    return _observe(name, with_last_values(settings, read_record(naming, state)), state, opts, contribute, {})
 
 
 def _observe(
@@ -115,21 +123,24 @@ def _observe(
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     # Another namespace has its own refusal.
     has_keys = update.filled_secrets or (update.healthy and update.last.values["namespace"] == naming.namespace)
+    interrupted = interrupted_workloads(state, objects or ())
     return Facts(
         naming,
-        state,
+        {**state, **interrupted},
         update,
         added,
         datetime.now(UTC),
         opts,
         connected,
         renders=result_of(provider_renders(opts)),
-        without_upsert=result_of(provider_without_upsert(opts)),
+        project_warnings=[*project_warnings(settings, opts)],
+        project_notes=[*project_notes(opts)] if update.creates else (),
         platform=offered,
         objects=objects or (),
         found=locate(naming, state, update, objects, opts) if has_keys and not update.adopts else None,
         lock_obstacle=answers[lock] if lock else "",
         previews=pulumi.runtime.is_dry_run(),
+        interrupted=interrupted,
         answers=answers,
     )
 
@@ -154,7 +165,7 @@ def _ask(
 
 
 def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:
-    kinds = "statefulsets,jobs,services,configmaps,persistentvolumeclaims"
+    kinds = "statefulsets,daemonsets,deployments,jobs,services,configmaps,persistentvolumeclaims"
     objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}))
     if servers := by_name(objects, "StatefulSet").get(naming.name):
         objects += read_members(kubectl, servers)

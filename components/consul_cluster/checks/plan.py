@@ -9,17 +9,21 @@ import pulumi
 
 from consul_cluster.basics.consul_versions import LAST_1_22, unmaintained_warning
 from consul_cluster.basics.fingerprint import fingerprint
-from consul_cluster.basics.kubectl import KubectlError, not_checked
+from consul_cluster.basics.kubectl import KubectlError, Object, not_checked
 from consul_cluster.basics.naming import Naming, name_problem
+from consul_cluster.changes.interrupted import reapplied
 from consul_cluster.changes.live_refusals import another_cluster, another_kubernetes, blocked, scaled_by_hand
 from consul_cluster.changes.record import CA_KEY, Accessors
 from consul_cluster.changes.stack_state import declared_replicas, last_outputs
+from consul_cluster.changes.unknown_settings import about_known, described_unknown, needed_values
 from consul_cluster.changes.update import Update, refused_changes, update_of
 from consul_cluster.checks.facts import Facts
 from consul_cluster.checks.location import Found
+from consul_cluster.checks.stuck_servers import stuck_servers
 from consul_cluster.consul.merged_config import initial_ca_options, refused_configs, unequal_limits
 from consul_cluster.consul.outside_agents import unusable_names
 from consul_cluster.contribution import Contribution
+from consul_cluster.engine.order import is_protected
 from consul_cluster.engine.provider_config import RENDER
 from consul_cluster.kubernetes.lock import LOCK_TYPE, NEW_LOCK, unlocked
 from consul_cluster.kubernetes.platform import GKE_HEALTH_CHECKS
@@ -48,6 +52,11 @@ class Plan:
     accessors: Accessors
     """What the state and Kubernetes know of the tokens of earlier updates."""
     moves: Sequence[Move]
+    interrupted: Mapping[str, Object]
+    """The live objects of the workloads that an interrupted update has changed, by URN."""
+    reapplied: Mapping[str, str]
+    """The value of REAPPLIED_ANNOTATION, by the name of each workload that has it."""
+    has_stuck_servers: bool
     depends: bool
     """Whether the component depends on other resources, which may change Kubernetes before it."""
     locks: bool
@@ -60,13 +69,25 @@ class Plan:
 
 def decide(declared: CoreSettings, facts: Facts) -> Plan:
     """Return the plan. Raises RunError if the cluster cannot have its provider, its name, a setting or a change."""
-    naming, platform, depends = facts.naming, facts.platform, bool(facts.opts.depends_on)
+    naming, platform = facts.naming, facts.platform
+    # An update has waited for the resources whose outputs the settings have.
+    depends = bool(facts.opts.depends_on or (facts.previews and declared.origin.resources))
+    if problems := needed_values(declared, facts.update.last):
+        raise SettingsError(problems)
     _check_declaration(declared, facts)
     _check_location(facts)
     settings = without_local_ingress(with_storage(declared, facts.update, platform, depends=depends), platform)
     moves, adopts = moved_agents(naming, facts.objects), facts.update.adopts
     # The volumes are part of the update's record.
-    update = update_of(naming.name, settings, facts.state, adopts=adopts, connected=facts.connected, moved=bool(moves))
+    update = update_of(
+        naming.name,
+        settings,
+        facts.state,
+        adopts=adopts,
+        connected=facts.connected,
+        moved=bool(moves),
+        protected=is_protected(facts.opts),
+    )
     given = given_cas(settings.ca_certificates, settings.ca_keys)
     fingerprints = {generation_name(CA_KEY, generation): fingerprint(ca.identity) for generation, ca in given.items()}
     if refused := refused_changes(settings, update, fingerprints):
@@ -77,8 +98,9 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     inquiries = facts.added.inquiries
     judged = [found for each in inquiries for found in each.judge([facts.answers[asked] for asked in each.questions])]
     # Resources on which the component depends may create what Kubernetes lacks.
-    lacking = [*platform_problems(settings, update, platform)]
-    if problems := [*(each for each in judged if isinstance(each, Problem)), *(() if depends else lacking)]:
+    lacking = about_known(settings, platform_problems(settings, update, platform))
+    certain = [*(each for each in judged if isinstance(each, Problem)), *(() if depends else lacking)]
+    if problems := about_known(settings, certain):
         raise SettingsError(problems)
 
     locks, unprotected = _lock(settings, facts)
@@ -99,7 +121,22 @@ def decide(declared: CoreSettings, facts: Facts) -> Plan:
     accessors = known_accessors(naming, update.last.accessors, facts.objects)
     on_gke = platform.has_gke_health_checks is True or GKE_HEALTH_CHECKS.resource_type in update.types
     return Plan(
-        naming, settings, update, facts.added, given, outputs, accessors, moves, depends, locks, on_gke, warnings, notes
+        naming=naming,
+        settings=settings,
+        update=update,
+        added=facts.added,
+        given_cas=given,
+        last_outputs=outputs,
+        accessors=accessors,
+        moves=moves,
+        interrupted=facts.interrupted,
+        reapplied=reapplied(facts.state),
+        has_stuck_servers=any(stuck_servers(naming.server_pods(settings.server_replicas), facts.objects)),
+        depends=depends,
+        locks=locks,
+        on_gke=on_gke,
+        warnings=about_known(settings, warnings),
+        notes=about_known(settings, notes),
     )
 
 
@@ -130,13 +167,14 @@ def _check_declaration(settings: CoreSettings, facts: Facts) -> None:
     signed_names = [*server_dns_names(naming, settings), *client_dns_names(naming, settings)]
     if settings.signs_for_ingress:
         signed_names.append(settings.ingress_host)
-    if problems := [
+    problems = [
         *refused_configs(naming, settings, added.agent_config),
         *unknown_services(naming, settings, added.services),
         *unusable_names(naming, settings),
         *unusable_cas(settings, signed_names, facts.now),
         *added.problems,
-    ]:
+    ]
+    if problems := about_known(settings, problems):
         raise SettingsError(problems)
 
 
@@ -173,6 +211,7 @@ def _notes(declared: CoreSettings, settings: CoreSettings, facts: Facts) -> Iter
     unanswered = {asked.subject: each for asked, each in facts.answers.items() if isinstance(each, KubectlError)}
     if unanswered and facts.connected:
         yield not_checked(unanswered)
+    yield from described_unknown(settings, facts.update.last)
     if facts.local_images:
         yield f"The stack uses the images of the local Kubernetes: {', '.join(facts.local_images.values())}"
     if not declared.names_storage:
@@ -185,11 +224,6 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
     """Yield what is allowed, but probably not meant."""
     if not update.creates:
         yield from (f"{PROJECT}:{each.key}{each.path}: {each.reason}" for each in settings.doubtful())
-    if keys := settings.inherited_keys:
-        yield (
-            f"The project has another name than {PROJECT}, so pulumi config cannot remove or reset {', '.join(keys)}. "
-            f"In the stack's settings file, replace the prefix {PROJECT}: with the project's name"
-        )
     if settings.production and "image" not in settings.secrets and (warning := unmaintained_warning(settings.image)):
         yield warning
     # The earliest format of the state has no image.
@@ -206,10 +240,3 @@ def _warnings(settings: CoreSettings, update: Update, given: Mapping[int, GivenC
         yield f"The cluster was never healthy, and starts over: attempt {update.attempt}"
     yield from unequal_limits(facts.naming, settings)
     yield from initial_ca_options(settings)
-    if facts.without_upsert:
-        yield (
-            f"pulumi-kubernetes {facts.without_upsert} fails to create an object that exists. So pulumi up cannot "
-            "continue an interrupted update, use an existing namespace for an add-on, or create a destroyed stack "
-            "again. Run pulumi config set kubernetes:upsertExistingObjects true; or, if the program has its own "
-            "Provider, set its argument upsert_existing_objects"
-        )

@@ -2,9 +2,9 @@
 
 import asyncio
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, cast
+from typing import Any
 
 import pulumi
 from pulumi_kubernetes.core.v1 import PersistentVolume
@@ -18,6 +18,8 @@ from consul_cluster.changes.refusals import Running, refusals
 from consul_cluster.changes.stack_state import servers_in
 from consul_cluster.changes.stuck_pods import delete_stuck_pods, may_be_stuck
 from consul_cluster.checks.plan import Plan
+from consul_cluster.checks.restarts import changed_fields
+from consul_cluster.checks.stuck_servers import report_stuck_servers
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import hook_value, value_of
 from consul_cluster.engine.provider_config import kubectl_of
@@ -30,8 +32,6 @@ from consul_cluster.kubernetes.wait_reasons import watching_job
 from consul_cluster.live.addresses import correct_addresses
 from consul_cluster.live.findings import Finding
 from consul_cluster.live.obstacles import obstacles, read_surroundings
-
-_NAMED_FIELDS = 3
 
 # For one call of kubectl, which may delete the pods of a hundred clients.
 _REPAIR_SECONDS = 60
@@ -49,8 +49,10 @@ class ServersGuard:
         self._checked = False
         # The event loop keeps only weak references to tasks.
         self._tasks: list[asyncio.Task[None]] = []
+        self._reports: asyncio.Task[None] | None = None
         name = plan.naming.name
         self._before_check = resource_hook(f"{name}-preflight", self._begin_check, previews=True)
+        self._after_job = resource_hook(f"{name}-checked", self._end_check)
         self._with_volumes = resource_hook(f"{name}-volumes", self._refuse_released, previews=True)
         self._not_deleted = resource_hook(f"{name}-deleted", _refuse_deleted, previews=True)
         self._before_update = resource_hook(f"{name}-servers", self._guard_restart, previews=True)
@@ -59,7 +61,9 @@ class ServersGuard:
 
     def check(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the pre-flight check's Job."""
-        return hooked(opts, pulumi.ResourceHookBinding(before_create=[self._before_check]))
+        return hooked(
+            opts, pulumi.ResourceHookBinding(before_create=[self._before_check], after_create=[self._after_job])
+        )
 
     def config(self, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions:
         """Return the options of the ConfigMap of running agents. A new one has another name, so it restarts them."""
@@ -77,7 +81,13 @@ class ServersGuard:
     async def _begin_check(self, _args: pulumi.ResourceHookArgs) -> None:
         """Note that the check runs. It could not pass while agents advertise wrong addresses."""
         self._checked = True
-        if not self._plan.moves or pulumi.runtime.is_dry_run():
+        if pulumi.runtime.is_dry_run():
+            return
+        if self._plan.has_stuck_servers:
+            naming = self._plan.naming
+            servers = naming.server_pods(self._plan.settings.server_replicas)
+            self._reports = asyncio.create_task(report_stuck_servers(await kubectl_of(self._opts), naming, servers))
+        if not self._plan.moves:
             return
         try:
             kubectl = replace(await kubectl_of(self._opts), seconds=_REPAIR_SECONDS)
@@ -86,6 +96,10 @@ class ServersGuard:
             raise RefusedError(f"Cannot correct the agents' addresses: {error}. Then run pulumi up again") from None
         if restarted:
             pulumi.info(f"Restarted the agents that advertised an old address: {', '.join(restarted)}")
+
+    async def _end_check(self, _args: pulumi.ResourceHookArgs) -> None:
+        if self._reports:
+            self._reports.cancel()
 
     async def _require_check(self, args: pulumi.ResourceHookArgs) -> None:
         """Run the pre-flight check, unless Pulumi has run it in this update."""
@@ -113,19 +127,17 @@ class ServersGuard:
     async def _guard_restart(self, args: pulumi.ResourceHookArgs) -> None:
         """Compare the old servers with the new ones. Only the engine has both after the refresh and the transforms."""
         old, new, live = [await _object(each) for each in (args.old_inputs, args.new_inputs, args.old_outputs)]
-        fields = [*changed_fields(old["spec"]["template"], new["spec"]["template"], "spec.template")]
+        fields = any(changed_fields(old["spec"]["template"], new["spec"]["template"], "spec.template"))
+        if interrupted := self._plan.interrupted.get(args.urn):
+            old = live = interrupted
+            fields = fields or (_revision(live) != _revision(new) and servers_in(live) == servers_in(new))
         running, wanted = ({"serverReplicas": servers_in(each)} for each in (old, new))
-        raise_all(refusals(running, wanted, Running(restarts=bool(fields))))
-        if fields and _revision(old) == _revision(new):
-            pulumi.warn(
-                f"The StatefulSet {args.name} differs from its declaration in {', '.join(fields[:_NAMED_FIELDS])}. The "
-                "update applies the declaration again. If the platform rewrites these fields, each update shows this "
-                "change until you declare the platform's values, for example in serverResources"
-            )
+        raise_all(refusals(running, wanted, Running(restarts=fields)))
         edited = was_edited(live)
         if edited and not fields and not self._checked and _is_rolling(live):
             raise RefusedError(FOREIGN_ROLLOUT)
-        if (fields or edited) and self._plan.update.healthy:
+        # With an unknown setting, the new pod is unknown too.
+        if (fields or edited) and self._plan.update.healthy and not self._plan.settings.origin.unknown:
             await self._refuse_obstacles({**new, "metadata": live["metadata"]}, live)
         if fields or edited or wanted["serverReplicas"] < running["serverReplicas"]:
             await self._require_check(args)
@@ -155,26 +167,15 @@ class ServersGuard:
 
     async def _unblock(self, args: pulumi.ResourceHookArgs) -> None:
         # Never true for a DaemonSet, which replaces such pods by itself.
-        if may_be_stuck(await hook_value(args.old_outputs, "status")):
-            before, after = await hook_value(args.old_inputs, "spec"), await hook_value(args.new_inputs, "spec")
-            metadata = await hook_value(args.old_outputs, "metadata")
-            generation = metadata["generation"] + (before["template"] != after["template"])
+        interrupted = self._plan.interrupted.get(args.urn)
+        old, new, live = [await _object(each) for each in (args.old_inputs, args.new_inputs, args.old_outputs)]
+        if may_be_stuck((interrupted or live)["status"]):
+            metadata = (interrupted or live)["metadata"]
+            changes = old["spec"]["template"] != new["spec"]["template"]
+            generation = metadata["generation"] + (_revision(interrupted) != _revision(new) if interrupted else changes)
             watch = watch_seconds(self._plan.settings) if args.name == self._plan.naming.name else 0
             # The update starts when the hook has returned.
             self._tasks.append(asyncio.create_task(delete_stuck_pods(metadata, generation, self._opts, watch)))
-
-
-def changed_fields(before: Any, after: Any, path: str) -> Iterator[str]:
-    """Yield the paths at which two JSON values differ. Pure."""
-    if isinstance(before, dict) and isinstance(after, dict):
-        old, new = cast("dict[str, Any]", before), cast("dict[str, Any]", after)
-        for key in sorted({*old, *new}):
-            yield from changed_fields(old.get(key), new.get(key), f"{path}.{key}")
-    elif isinstance(before, list) and isinstance(after, list) and len(cast("Any", before)) == len(cast("Any", after)):
-        for index, pair in enumerate(zip(cast("list[Any]", before), cast("list[Any]", after), strict=True)):
-            yield from changed_fields(*pair, f"{path}[{index}]")
-    elif before != after:
-        yield path
 
 
 def was_edited(stateful_set: Object, field: str = "f:template") -> bool:

@@ -12,6 +12,16 @@ _beside = 0
 T = TypeVar("T")
 
 
+def child_of(component: pulumi.Resource, *dependencies: pulumi.Resource) -> pulumi.ResourceOptions:
+    """Return the options of a child. It does not inherit `protect`, because updates replace Jobs and ConfigMaps."""
+    return pulumi.ResourceOptions(parent=component, depends_on=[*dependencies], protect=False)
+
+
+def is_protected(opts: pulumi.ResourceOptions) -> bool:
+    """Return whether a resource with these options has `protect`, perhaps from its parent."""
+    return bool(getattr(opts.parent, "_protect", False) if opts.protect is None else opts.protect)
+
+
 class Steps:
     """The steps of an update of one component: each resource depends on the steps before it."""
 
@@ -25,11 +35,11 @@ class Steps:
 
     def next(self, *others: pulumi.Resource) -> pulumi.ResourceOptions:
         """Return the options of a child of the component that depends on the steps so far, and on `others`."""
-        return pulumi.ResourceOptions(parent=self._component, depends_on=[*self._done, *others])
+        return child_of(self._component, *self._done, *others)
 
     def last(self) -> pulumi.ResourceOptions:
         """Return the options of a child that depends on all children so far, so that a destroy deletes it first."""
-        return pulumi.ResourceOptions(parent=self._component, depends_on=[*custom_resources(self._component)])
+        return child_of(self._component, *custom_resources(self._component))
 
     def beside(self, *others: pulumi.Resource) -> pulumi.ResourceOptions:
         """Return the options of a child that may wait for `others`, and therefore starts at the same time.

@@ -63,6 +63,12 @@ async def provider_without_upsert(opts: pulumi.ResourceOptions) -> str:
     return used if tuple(map(int, re.findall(r"\d+", used)[:2])) >= _NEEDS_UPSERT and not upserts else ""
 
 
+async def provider_without_identifier(opts: pulumi.ResourceOptions) -> bool:
+    """Return whether Pulumi would replace all objects if the provider's kubeconfig changed."""
+    values = await _values(opts, ("kubeconfig", "clusterIdentifier")) or {}
+    return "kubeconfig" in values and "clusterIdentifier" not in values
+
+
 async def _values(opts: pulumi.ResourceOptions, keys: Sequence[str]) -> dict[str, Any] | None:
     """Return those of the provider's `keys` that are set; None if a preview does not know the provider."""
     values: Mapping[str, Any]

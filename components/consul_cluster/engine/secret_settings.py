@@ -1,10 +1,11 @@
-"""Keep settings secret that are secrets in the stack's configuration: in the state, in previews and in outputs."""
+"""Keep the settings that are secrets hidden: in the state, in previews and in outputs."""
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, cast, get_origin
 
 import pulumi
 
+from consul_cluster.engine.output_values import with_strings
 from consul_cluster.settings import CoreSettings
 
 # A shorter text is in many strings by chance. Pulumi's own filter of secrets in logs has the same limit.
@@ -19,8 +20,9 @@ _ENCODED = {
 
 
 def component_inputs(settings: CoreSettings) -> dict[str, Any]:
-    """Return the inputs of the component: its settings."""
-    inputs = settings.model_dump(mode="json", by_alias=True)
+    """Return the inputs of the component: its settings, without most defaults, because a diff repeats all inputs."""
+    values, defaults = settings.model_dump(mode="json", by_alias=True), settings.default_values()
+    inputs = {key: value for key, value in values.items() if key == "namespace" or defaults.get(key, ...) != value}
     return inputs | {key: pulumi.Output.secret(value) for key, value in settings.secrets.items()}
 
 
@@ -51,13 +53,9 @@ def hide(settings: CoreSettings, derived: Sequence[Any], outputs: dict[str, Any]
 
 
 def _hide(texts: set[str], value: Any) -> Any:
-    if isinstance(value, pulumi.Output):
-        return cast("pulumi.Output[Any]", value).apply(lambda known: _hide(texts, known))
-    if isinstance(value, dict):
-        return {key: _hide(texts, each) for key, each in cast("dict[str, Any]", value).items()}
-    if isinstance(value, list):
-        return [_hide(texts, each) for each in cast("list[Any]", value)]
-    return pulumi.Output.secret(value) if isinstance(value, str) and any(text in value for text in texts) else value
+    return with_strings(
+        value, lambda found: pulumi.Output.secret(found) if any(text in found for text in texts) else found
+    )
 
 
 def _texts(settings: CoreSettings, derived: Sequence[Any]) -> set[str]:

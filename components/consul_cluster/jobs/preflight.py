@@ -41,6 +41,9 @@ _LEAST_MEMORY = "128Mi"
 # A server leaves within 90 s and Raft confirms it within 30 s, or the check fails (preflight.sh).
 _MINUTES_TO_LEAVE = 3
 
+STUCK_FILE = "/dev/shm/stuck-servers"  # noqa: S108 - the pod's only writable folder
+"""Where the program tells the check which servers will not come back."""
+
 
 class Preflight(NamedTuple):
     """The check's Job, and whether it checks what is declared. It does not if `--target` has left a part of it out."""
@@ -79,6 +82,7 @@ def create_preflight(
             "REVISION": revision,
             "GOSSIP_FINGERPRINTS": keys.gossip_fingerprints,
             "KEYRING": KEYRING,
+            "STUCK_FILE": STUCK_FILE,
             "RELOAD_TIMEOUT": str(RELOAD_MINUTES * 60),
             "ELECTION_SECONDS": str(election_seconds(settings)),
             "OLDEST_SOURCE": dotted(oldest_source(tag_version(settings.image))),

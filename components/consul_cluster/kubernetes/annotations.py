@@ -1,4 +1,9 @@
-"""Annotations that Pulumi's Kubernetes provider reads."""
+"""Annotations that Pulumi's Kubernetes provider reads, and the hash in that of a workload's revision."""
+
+import hashlib
+from collections.abc import Mapping
+
+import pulumi
 
 # Do not wait until the object is ready.
 SKIP_AWAIT = {"pulumi.com/skipAwait": "true"}
@@ -24,3 +29,10 @@ def has_address(address: str) -> dict[str, str]:
 # Overwrite fields that others have changed, such as the replicas after `kubectl scale`. Without it, the update fails
 # with a field conflict.
 PATCH_FORCE = {"pulumi.com/patchForce": "true"}
+
+
+def revision(*specs: Mapping[str, object]) -> pulumi.Output[str]:
+    """Return a hash (16 hex digits) of the specs."""
+    return pulumi.Output.json_dumps(list(specs), sort_keys=True).apply(
+        lambda text: hashlib.sha256(text.encode()).hexdigest()[:16]
+    )

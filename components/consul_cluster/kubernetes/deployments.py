@@ -8,8 +8,9 @@ from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.core.v1 import PodTemplateSpecArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
+from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.engine.hooks import hooked
-from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT
+from consul_cluster.kubernetes.annotations import WAIT_FOR_ROLLOUT, revision
 from consul_cluster.kubernetes.wait_reasons import watch_rollout
 
 # Pulumi's default.
@@ -28,6 +29,6 @@ def create_deployment(
 ) -> Deployment:
     """Create a Deployment, by default with one pod. `fields` are further fields of its spec."""
     spec: Any = {"replicas": 1, "selector": {"match_labels": selector}, "template": template, **fields}
-    metadata = {**metadata, "annotations": {**annotations, **WAIT_FOR_ROLLOUT}}
+    metadata = {**metadata, "annotations": {**annotations, **WAIT_FOR_ROLLOUT, REVISION_ANNOTATION: revision(spec)}}
     opts = hooked(opts, watch_rollout("Deployment", name, _WAIT_MINUTES, opts))
     return Deployment(name, metadata=metadata, spec=spec, opts=opts)

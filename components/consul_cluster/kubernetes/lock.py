@@ -131,7 +131,7 @@ def create_lock(cluster: Cluster, *, closes: bool, opts: pulumi.ResourceOptions)
     NamespacePatch(
         naming.lock,
         metadata={"name": cluster.namespace, "annotations": {**PATCH_FORCE, naming.lock_annotation: value}},
-        opts=protected(after(first, binding), when=cluster.settings.production),
+        opts=protected(after(first, binding), when=cluster.update.protects_keys),
     )
 
 

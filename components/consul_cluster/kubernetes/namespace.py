@@ -21,7 +21,7 @@ from consul_cluster.consul.agent_config import GOSSIP_KEY
 from consul_cluster.engine.existence import NoAnswerError, exists
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.mocks import is_mocked
-from consul_cluster.engine.order import known_after
+from consul_cluster.engine.order import child_of, known_after
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.stack import stack_name
 from consul_cluster.kubernetes.cluster import Cluster
@@ -48,7 +48,7 @@ def refuse_takeover(
     """
     if pulumi.runtime.is_dry_run() or is_mocked() or update.adopts:
         return
-    namespace, child = naming.namespace, pulumi.ResourceOptions(parent=component)
+    namespace, child = naming.namespace, child_of(component)
     try:
         if settings.create_namespace and not update.has_namespace:
             if not result_of(exists(_NAMESPACE, namespace, opts)):
@@ -67,7 +67,9 @@ def _data(namespace: str, secret: str, component: pulumi.Resource, opts: pulumi.
     if not result_of(exists(SECRET_TYPE, f"{namespace}/{secret}", opts)):
         return None
     # The state keeps what is read, and `kubectl apply` copies the data into an annotation.
-    hidden = pulumi.ResourceOptions(parent=component, additional_secret_outputs=["metadata"])
+    hidden = pulumi.ResourceOptions.merge(
+        child_of(component), pulumi.ResourceOptions(additional_secret_outputs=["metadata"])
+    )
     return result_of(value_of(Secret.get(f"{secret}-existing", f"{namespace}/{secret}", hidden).data))
 
 

@@ -1,4 +1,4 @@
-"""Resource options that protect a production stack's data and keys."""
+"""Resource options that protect a cluster's data and keys."""
 
 import pulumi
 
@@ -10,4 +10,4 @@ def protected(opts: pulumi.ResourceOptions, *, when: bool) -> pulumi.ResourceOpt
 
 def retained(opts: pulumi.ResourceOptions, *, when: bool) -> pulumi.ResourceOptions:
     """Return options that keep the object in Kubernetes when the resource is deleted or replaced."""
-    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(retain_on_delete=when))
+    return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(retain_on_delete=when or None))

@@ -16,6 +16,7 @@ from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
 from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER
 from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.kubernetes.protection import protected
 from consul_cluster.settings import CoreSettings, ObjectMetadata, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path
@@ -67,7 +68,6 @@ class Services:
     client_api: Service
     load_balanced: Mapping[str, Service]
     ui: Service
-    dns: Service
 
 
 def create_services(cluster: Cluster, added: Contribution, opts: pulumi.ResourceOptions) -> Services:
@@ -102,10 +102,10 @@ def create_services(cluster: Cluster, added: Contribution, opts: pulumi.Resource
         spec=to_clients,
         opts=opts,
     )
-    ui, dns = _create_ui(cluster, opts), _create_dns(cluster, opts)
+    ui = _create_ui(cluster, opts)
     client_api = _create_client_api(cluster, added, opts)
     balanced = _create_load_balanced(cluster, added, opts)
-    return Services(servers, clients, by_server, by_client, client_api, balanced, ui, dns)
+    return Services(servers, clients, by_server, by_client, client_api, balanced, ui)
 
 
 def dns_host(service: ServiceSpec) -> str:
@@ -113,10 +113,10 @@ def dns_host(service: ServiceSpec) -> str:
     return service.cluster_ip or "(assigned by Kubernetes)"
 
 
-def coredns_block(cluster: Cluster, services: Services) -> pulumi.Output[str]:
+def coredns_block(cluster: Cluster, dns: Service) -> pulumi.Output[str]:
     """Return the server block for a Corefile. Without the plugin `cache`, answers are as fresh as Consul's own."""
     domain = cluster.settings.domain
-    return services.dns.spec.apply(lambda spec: f"{domain}:53 {{\n    forward . {dns_host(spec)}\n}}\n")
+    return dns.spec.apply(lambda spec: f"{domain}:53 {{\n    forward . {dns_host(spec)}\n}}\n")
 
 
 def unknown_services(naming: Naming, settings: CoreSettings, others: Sequence[str]) -> Iterator[Problem]:
@@ -173,10 +173,13 @@ def _create_ui(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     return Service(name, metadata=service_metadata(cluster, name, SERVER, SKIP_AWAIT), spec=spec, opts=opts)
 
 
-def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
+def create_dns_service(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
     """Create the Service for DNS. If there are several clients, it leads each caller to one of them.
 
     That client has the caller's last answers when the servers are away. A server without a leader is not ready.
+
+    `opts` must make it depend on the servers. A destroy then deletes it before them, which tells stop.sh not to wait.
+    For the same reason, it is protected with them, and a lost one must come back before they restart.
     """
     naming, settings = cluster.naming, cluster.settings
     spec: ServiceSpecArgsDict = {
@@ -190,6 +193,7 @@ def _create_dns(cluster: Cluster, opts: pulumi.ResourceOptions) -> Service:
         spec["selector"] = naming.labels(CLIENT)
         spec["session_affinity"] = "ClientIP"
     metadata = service_metadata(cluster, naming.dns_service, annotations=SKIP_AWAIT)
+    opts = protected(opts, when=cluster.update.protects_data)
     return Service(naming.dns_service, metadata=metadata, spec=spec, opts=opts)
 
 

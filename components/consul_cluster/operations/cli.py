@@ -19,6 +19,7 @@ from consul_cluster.operations.explain.cli import explain
 from consul_cluster.operations.maintenance import maint
 from consul_cluster.operations.options import Component, Namespace, Stack
 from consul_cluster.operations.peering.cli import peer
+from consul_cluster.operations.preview.cli import PACK, preview
 from consul_cluster.operations.recorded_clusters import cluster_of
 from consul_cluster.operations.recovery.minority import EMPTY, look, recover_from_minority
 from consul_cluster.operations.recovery.one_server import repair_server
@@ -46,6 +47,9 @@ from consul_cluster.operations.terminal import OperationError, errors_presented,
 
 WATCH_SECONDS = 5
 
+# The installed package has a copy. In a checkout, the folder is at the top.
+_MANUAL = next((folder / "docs" for folder in Path(__file__).parents if (folder / "docs").is_dir()), "docs")
+
 # Move the cursor to the top, and clear the screen below it: https://www.xfree86.org/current/ctlseqs.html
 _CLEAR = "\x1b[H\x1b[J"
 
@@ -53,6 +57,7 @@ app = typer.Typer(
     no_args_is_help=True,
     add_completion=False,
     help="Operate the running Consul cluster of a Pulumi stack, in the current context of kubectl.",
+    epilog=f"The policy pack is in {PACK}. The manual, whose pages messages name, is in {_MANUAL}.",
     # A traceback with local variables could print tokens.
     pretty_exceptions_enable=False,
 )
@@ -297,6 +302,7 @@ def adopt(
 
 
 app.command()(peer)
+app.command()(preview)
 app.command()(convert)
 
 Yes = Annotated[bool, typer.Option("--yes", help="Do not ask before each update.")]

@@ -11,6 +11,7 @@ from typing import Any
 
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
 from consul_cluster.addons.vault_ca.settings import VaultCa
+from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.record import MARK_SUFFIX, Mark
@@ -107,7 +108,7 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
     resources = [resource for resource in resources_of(exported) if not resource.get("delete")]
     for resource in resources:
         if resource["type"] == COMPONENT_TYPE:
-            urn, settings = resource["urn"], resource["inputs"]
+            urn, settings = resource["urn"], Settings.default_values() | resource["inputs"]
             naming = Naming(_name(urn), settings["namespace"])
             children = {
                 type_: {

@@ -5,6 +5,7 @@ import subprocess
 import sys
 from collections.abc import Generator, Sequence
 from contextlib import contextmanager, suppress
+from typing import Any
 
 import typer
 
@@ -37,18 +38,25 @@ def errors_presented() -> Generator[None]:
         raise typer.Exit(1) from None
 
 
-def run(command: Sequence[str], stdin: bytes = b"", timeout_seconds: int = TIMEOUT_SECONDS) -> str:
+def run(command: Sequence[str], stdin: bytes = b"", timeout_seconds: int = TIMEOUT_SECONDS, **options: Any) -> str:
     """Run Pulumi and return its output. Raises OperationError if it fails, is missing, or does not end in time."""
+    result = completed(command, stdin, timeout_seconds, **options)
+    if result.returncode:
+        raise OperationError(f"{_shown(command)} failed: {result.stdout}{result.stderr}".rstrip())
+    return result.stdout
+
+
+def completed(
+    command: Sequence[str], stdin: bytes = b"", timeout_seconds: int = TIMEOUT_SECONDS, **options: Any
+) -> subprocess.CompletedProcess[str]:
+    """Run Pulumi with the `options` of subprocess. Raises OperationError if it is missing, or does not end in time."""
+    options |= {"capture_output": True, "encoding": "utf-8", "errors": "replace"}
     try:
-        result = subprocess.run(command, input=stdin, capture_output=True, check=False, timeout=timeout_seconds)
+        return subprocess.run(command, input=stdin.decode(), check=False, timeout=timeout_seconds, **options)
     except subprocess.TimeoutExpired:
         raise OperationError(f"{_shown(command)} did not end within {timeout_seconds} s") from None
     except FileNotFoundError:
         raise OperationError(f"{command[0]} is not on the PATH: {_INSTALL}") from None
-    output, errors = (each.decode(errors="replace") for each in (result.stdout, result.stderr))
-    if result.returncode:
-        raise OperationError(f"{_shown(command)} failed: {output}{errors}".rstrip())
-    return output
 
 
 @contextmanager

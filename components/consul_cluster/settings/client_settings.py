@@ -68,6 +68,10 @@ class ClientSettings(Topic):
             purpose="A client's resource requests and limits, which replace the default as a whole",
             allowed=RESOURCES_ALLOWED,
             change=Change("rolling update of the clients"),
+            in_production=Resources(
+                requests=ResourceAmounts(cpu="100m", memory="256Mi", ephemeral_storage="512Mi"),
+                limits=ResourceAmounts(cpu="2", memory="512Mi", ephemeral_storage="512Mi"),
+            ),
         ),
     ] = Resources(requests=ResourceAmounts(cpu="50m", memory="64Mi"), limits=ResourceAmounts(memory="256Mi"))
 

@@ -51,6 +51,7 @@ class ClusterSettings(Topic):
             allowed="a namespace name (lower-case letters, digits and -, at most 63) other than default, kube-* and "
             "the namespaces of other programs in these settings",
             change=refused("every object would be replaced, the servers' StatefulSet among them"),
+            secret=False,
         ),
     ] = "consul"
     create_namespace: Annotated[

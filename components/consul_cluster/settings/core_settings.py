@@ -6,7 +6,7 @@ derived from these fields (`make docs` writes the files).
 """
 
 from collections.abc import Iterable, Iterator, Sequence
-from typing import Self
+from typing import Any, Self
 
 from pydantic import model_validator
 
@@ -106,6 +106,14 @@ class CoreSettings(
     def _other_namespaces(self) -> dict[str, Sequence[str]]:
         """Return the namespaces of others, by the field that names them."""
         return {"client_namespaces": self.client_namespaces, "ingress_namespace": [self.ingress_namespace]}
+
+    @model_validator(mode="before")
+    @classmethod
+    def _with_production_defaults(cls, values: dict[str, Any]) -> dict[str, Any]:
+        if str(values.get("environment")).strip().lower() != "production":
+            return values
+        defaults = {entry.key: entry.setting.in_production for entry in cls.entries() if entry.setting.in_production}
+        return defaults | values
 
     @model_validator(mode="after")
     def _refuse_conflicts(self) -> Self:

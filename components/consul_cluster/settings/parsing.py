@@ -1,13 +1,15 @@
 """Settings from a stack's configuration, whose values are text, or from a Python program; errors by key."""
 
 import json
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
+from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Self, cast
 
-from pulumi import Output
 from pydantic import PrivateAttr, TypeAdapter, ValidationError, field_validator
 
 from consul_cluster.basics.identity import PROJECT
+from consul_cluster.settings.generations import KEY_SETTINGS
+from consul_cluster.settings.origin import Origin
 from consul_cluster.settings.problems import HIDDEN, NOT_SHOWN, Problem, Refusal, SettingsError
 from consul_cluster.settings.setting import Entry, Setting
 from consul_cluster.settings.unknown_keys import belongs_to_project, unknown_key
@@ -27,27 +29,19 @@ _BLANK = object()
 # Kubernetes' limit for a ConfigMap, which has serverConfig and clientConfig as indented JSON, is 1 MiB.
 _MOST_KIB = 300
 
-_OUTPUT = (
-    "it is an output, and settings are checked before the first resource exists. Write the plain value; if another "
-    "resource must exist first, pass opts=pulumi.ResourceOptions(depends_on=[…]) to ConsulCluster"
-)
-
 
 class ParsedSettings(SettingsModel):
     """Settings that are parsed from a stack's configuration; the fields of a subclass are the settings."""
 
-    _secret_keys: frozenset[str] = PrivateAttr(frozenset())
-    _blank_keys: frozenset[str] = PrivateAttr(frozenset())
-    _inherited_keys: tuple[str, ...] = PrivateAttr(())
+    _origin: Origin = PrivateAttr(Origin())
 
     if not TYPE_CHECKING:  # Type checkers know the arguments from the fields.
 
         def __init__(self, **values: Any) -> None:
-            """Create settings from arguments, named like the fields. Raises SettingsError."""
-            keys = {entry.name: entry.key for entry in self.entries()}
+            """Create settings from plain values. Raises SettingsError."""
+            keys = self._keys()
             given = {keys.get(name, name): value for name, value in values.items()}
             problems = [self._unknown_key(key, "") for key in given if key not in keys.values()]
-            problems += [Problem(key, NOT_SHOWN, "", _OUTPUT) for key, value in given.items() if holds_output(value)]
             wrong = {problem.key for problem in problems}
             try:
                 super().__init__(**{key: value for key, value in given.items() if key not in wrong})
@@ -75,22 +69,64 @@ class ParsedSettings(SettingsModel):
         ]
 
     @classmethod
+    def _keys(cls) -> dict[str, str]:
+        """Return the key of each setting by the name of its field."""
+        return {name: field.alias or name for name, field in cls.model_fields.items()}
+
+    @classmethod
     def _unknown_key(cls, key: str, value: str) -> Problem:
         """Return the problem with a key that is no setting."""
         return unknown_key(key, value, [entry.key for entry in cls.entries()])
 
     @property
     def secrets(self) -> dict[str, Any]:
-        """Return the settings that are secrets, always or in the stack's configuration: JSON values, by key."""
+        """Return the settings that are secrets, always or by their origin: JSON values, by key."""
         values = self.model_dump(mode="json", by_alias=True)
         always = {entry.key for entry in self.entries() if entry.setting.secret and values[entry.key]}
         public = {entry.key for entry in self.entries() if entry.setting.secret is False}
-        return {key: values[key] for key in sorted((self._secret_keys | always) - public)}
+        return {key: values[key] for key in sorted({*self._origin.secret_keys, *always} - public)}
 
     @property
-    def inherited_keys(self) -> tuple[str, ...]:
-        """Return the settings that a renamed project has from keys with the original name."""
-        return self._inherited_keys
+    def origin(self) -> Origin:
+        """Return where the settings come from."""
+        return self._origin
+
+    def in_camel_case(self) -> Self:
+        """Return a copy whose messages name the settings by their keys, for a program in another language."""
+        settings = self.model_copy()
+        settings._origin = replace(self._origin, python_keys=())
+        return settings
+
+    def with_values(self, values: Mapping[str, Any], secret_keys: Collection[str] = ()) -> Self:
+        """Return a copy with other JSON values, by key, which are not checked against the rest. Some may be secrets."""
+        update = {
+            name: TypeAdapter[Any](field.annotation or Any).validate_python(values[field.alias])
+            for name, field in type(self).model_fields.items()
+            if field.alias and field.alias in values
+        }
+        settings = self.model_copy(update=update)
+        settings._origin = replace(self._origin, secret_keys={*self._origin.secret_keys, *values.keys() & secret_keys})
+        return settings
+
+    @classmethod
+    def default_values(cls) -> dict[str, Any]:
+        """Return the JSON values of the settings that the state leaves out if they have their default.
+
+        To change one of these defaults, first make `blank_if_unset` true for it.
+        """
+        fixed = (entry for entry in cls.entries() if not entry.blank_if_unset)
+        return {entry.key: _ANY.dump_python(entry.default, mode="json", by_alias=True) for entry in fixed}
+
+    def unread_keys(self, config: Mapping[str, str], project: str) -> list[str]:
+        """Return the keys for repairs and rotations that a project's stack sets, and that have no effect."""
+        values = self.model_dump(mode="json", by_alias=True)
+        return [
+            key
+            for entry in self.entries()
+            for prefix in sorted({self._origin.config_name or PROJECT, project})
+            if entry.key in ("allowDegraded", *KEY_SETTINGS) and (key := f"{prefix}:{entry.key}") in config
+            if _decoded(config[key], entry) not in (_BLANK, entry.default_value(), values[entry.key])
+        ]
 
     def problem(self, name: str, value: Any, reason: str = "", path: str = "") -> Problem:
         """Return the problem that a field cannot have a value. The value of a secret is hidden."""
@@ -103,7 +139,7 @@ class ParsedSettings(SettingsModel):
         A running cluster may keep them.
         """
         for entry in self.entries():
-            if entry.key in self._blank_keys:
+            if entry.key in self._origin.blank_keys:
                 reason = "the key has no value, so a running cluster has the default: write one, or remove the key"
                 yield Problem(entry.key, "", "", reason)
             for path, text in _unquoted(getattr(self, entry.name)):
@@ -113,16 +149,22 @@ class ParsedSettings(SettingsModel):
 
     def _public(self, problem: Problem) -> Problem:
         """Return a problem without the values of secrets."""
-        return without_secrets(problem, self._secret_keys, self.entries())
+        return without_secrets(problem, self._origin.secret_keys, self.entries())
 
     @classmethod
-    def of_stack(cls, config: Mapping[str, str], secret_keys: Collection[str], project: str = PROJECT) -> Self:
-        """Return the settings in the configuration of all projects, whose keys have the project's name.
+    def of_stack(
+        cls,
+        config: Mapping[str, str],
+        secret_keys: Collection[str],
+        project: str = PROJECT,
+        arguments: Mapping[str, Any] | None = None,
+    ) -> Self:
+        """Return the settings in a stack's configuration, whose keys begin with `project`, and `arguments` on top.
 
-        `project` is that name. A renamed project also reads a key with the original name, unless its own key has
-        another value than the default.
+        Another name than the original one also reads a key with the original name, unless its own key has another
+        value than the default.
 
-        Raises SettingsError, also for another project's key that was probably meant for this one.
+        Raises SettingsError, also for a key with another prefix that was probably meant as a setting.
         """
         entries = {entry.key: entry for entry in cls.entries()}
         meant = (key for key in config if belongs_to_project(key, project, entries))
@@ -135,24 +177,37 @@ class ParsedSettings(SettingsModel):
                 inherited.append(name)
         try:
             values = {name: config[key] for name, key in keys.items()}
-            settings = cls.parse(values, {name for name, key in keys.items() if key in secret_keys})
+            settings = cls.parse(values, {name for name, key in keys.items() if key in secret_keys}, arguments)
         except SettingsError as error:
-            problems = (each if each.key in inherited else each.in_project(project) for each in error.problems)
-            raise SettingsError([*problems]) from None
-        settings._inherited_keys = tuple(inherited)
+            in_python = cls._python_keys(arguments or {})
+            own = {*inherited, *in_python}
+            problems = [each if each.key in own else each.in_project(project) for each in error.problems]
+            raise SettingsError(problems, in_python=in_python) from None
+        settings._origin = replace(settings._origin, inherited_keys=tuple(inherited), config_name=project)
         return settings
 
     @classmethod
-    def parse(cls, config: Mapping[str, str], secret_keys: Collection[str] | None = None) -> Self:
+    def _python_keys(cls, arguments: Collection[str]) -> set[str]:
+        return {cls._keys().get(name, name) for name in arguments}
+
+    @classmethod
+    def parse(
+        cls,
+        config: Mapping[str, str],
+        secret_keys: Collection[str] | None = None,
+        arguments: Mapping[str, Any] | None = None,
+    ) -> Self:
         """Return the settings in a stack's configuration: keys are camelCase, and Pulumi passes every value as text.
 
         `secret_keys` are the keys of the values that are secrets: no error contains one. It is None if the caller does
-        not know which values are secrets.
+        not know which values are secrets. `arguments` are those of the constructor, and take precedence.
 
         Raises SettingsError, which names every key whose value cannot be used, or must be a secret and is not.
         """
         entries = {entry.key: entry for entry in cls.entries()}
-        values = {key: _decoded(config[key], entry) for key, entry in entries.items() if key in config}
+        arguments = {name: value for name, value in (arguments or {}).items() if value is not None}
+        in_python = cls._python_keys(arguments)
+        values = {key: _decoded(config[key], entries[key]) for key in entries if key in config.keys() - in_python}
         given = {key: value for key, value in values.items() if value is not _BLANK}
         problems = [cls._unknown_key(key, text) for key, text in config.items() if key not in entries]
         if secret_keys is not None:
@@ -162,9 +217,9 @@ class ParsedSettings(SettingsModel):
                 for key, entry in entries.items()
                 if entry.setting.secret and given.get(key) and key not in secret_keys
             ]
-        secrets = frozenset(secret_keys or ())
+        secrets = frozenset(secret_keys or ()) - in_python
         try:
-            settings = cls(**given)
+            settings = cls(**given, **arguments)
         except SettingsError as error:
             known = {problem.key for problem in problems}
             others = [problem for problem in error.problems if problem.key not in known]
@@ -172,10 +227,13 @@ class ParsedSettings(SettingsModel):
             raise SettingsError(problems) from None
         if problems:
             raise SettingsError(problems)
-        settings._secret_keys = secrets
-        # An empty list or map is what the key without a value stands for.
-        blank = values.keys() - given.keys()
-        settings._blank_keys = frozenset(key for key in blank if isinstance(entries[key].default, int))
+        settings._origin = replace(
+            settings._origin,
+            secret_keys=secrets.union(settings._origin.secret_keys),
+            # An empty list or map is what the key without a value stands for.
+            blank_keys={key for key in values.keys() - given.keys() if isinstance(entries[key].default, int)},
+            python_keys=in_python,
+        )
         return settings
 
 
@@ -185,10 +243,8 @@ def _decoded(text: str, entry: Entry) -> Any:
     `pulumi config set` stores `[a, b]` as text, and so does YAML after `|`. Other text stays unchanged, and validation
     reports it.
     """
-    if entry.blank_if_unset:
-        return text or _BLANK
-    if isinstance(entry.default, str):
-        return text
+    if entry.is_string:
+        return (text or _BLANK) if entry.blank_if_unset else text
     # As in YAML, with all entries of a list commented out.
     if not text.strip():
         return _BLANK
@@ -217,15 +273,6 @@ def _from_yaml(text: str) -> Any:
         return yaml.load(text, yaml.BaseLoader)  # noqa: S506 - the loader creates only texts, lists and maps
     except (yaml.YAMLError, RecursionError, ValueError):
         return text
-
-
-def holds_output(value: object) -> bool:
-    """Return whether a value is or contains the output of a resource."""
-    if isinstance(value, dict):
-        return any(map(holds_output, cast("dict[object, object]", value).values()))
-    if isinstance(value, list | tuple | set):
-        return any(map(holds_output, cast("Iterable[object]", value)))
-    return isinstance(value, Output)
 
 
 def _unquoted(value: object, path: str = "") -> Iterator[tuple[str, Unquoted]]:

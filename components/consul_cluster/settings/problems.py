@@ -2,7 +2,7 @@
 
 import json
 import re
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from typing import NamedTuple, cast
 
 from pulumi import RunError
@@ -89,9 +89,11 @@ class Refusal(ValueError):  # noqa: N818 - as in changes.refusals
 class SettingsError(ValueError, RunError):
     """The settings cannot be used; the message has one line for each problem. Pulumi shows it without a traceback."""
 
-    def __init__(self, problems: Sequence[Problem], *, in_python: bool = False) -> None:
+    def __init__(self, problems: Sequence[Problem], *, in_python: bool | Collection[str] = False) -> None:
+        """`in_python` is whether the settings are arguments in Python, or the keys of those that are."""
         self.problems = list(problems)
-        super().__init__("\n".join(problem.in_python() if in_python else str(problem) for problem in problems))
+        keys = [each.key for each in problems] if in_python is True else in_python or ()
+        super().__init__("\n".join(each.in_python() if each.key in keys else str(each) for each in problems))
 
 
 def _with_names(text: str) -> str:

@@ -63,6 +63,12 @@ class ServerSettings(Topic):
             purpose="A server's resource requests and limits, which replace the default as a whole",
             allowed=RESOURCES_ALLOWED,
             change=rolling("rolling update of the servers"),
+            # Ephemeral storage holds the log, and snapshots while a server sends them, which are smaller than its
+            # memory. The request equals the limit, because GKE Autopilot lowers the limit to the request.
+            in_production=Resources(
+                requests=ResourceAmounts(cpu="500m", memory="1Gi", ephemeral_storage="4Gi"),
+                limits=ResourceAmounts(cpu="4", memory="2Gi", ephemeral_storage="4Gi"),
+            ),
         ),
     ] = Resources(requests=ResourceAmounts(cpu="100m", memory="128Mi"), limits=ResourceAmounts(memory="512Mi"))
     storage_size: Annotated[

@@ -19,6 +19,11 @@ class Change:
     restarts_servers: bool = False
     """Whether a change that is allowed may restart the servers."""
 
+    @property
+    def restarts_agents(self) -> bool:
+        """Return whether a change may restart the servers or the clients."""
+        return self.restarts_servers or "rolling update" in self.effect
+
 
 @dataclass(frozen=True)
 class Setting:
@@ -33,6 +38,8 @@ class Setting:
     """Whether the value is a secret; None if the stack's configuration decides."""
     built_locally: bool = False
     """Whether the value is an image, of which the local Kubernetes may have another version than the default."""
+    in_production: Any = None
+    """The default in production, if it is another one."""
 
 
 class Entry(NamedTuple):
@@ -50,11 +57,17 @@ class Entry(NamedTuple):
     @property
     def blank_if_unset(self) -> bool:
         """Return whether Pulumi.yaml has an empty default, so that the program can tell that the key is not set."""
-        return self.required or self.setting.built_locally
+        return self.required or self.setting.built_locally or self.setting.in_production is not None
 
-    def default_value(self) -> Any:
+    @property
+    def is_string(self) -> bool:
+        """Return whether the value is a string."""
+        return self.required or isinstance(self.default, str)
+
+    def default_value(self, *, production: bool = False) -> Any:
         """Return the default as a JSON value, with camelCase keys and without amounts that are not set."""
-        return TypeAdapter(Any).dump_python(self.default, mode="json", by_alias=True, exclude_none=True)
+        default = (production and self.setting.in_production) or self.default
+        return TypeAdapter(Any).dump_python(default, mode="json", by_alias=True, exclude_none=True)
 
 
 IN_PLACE = Change("in place")

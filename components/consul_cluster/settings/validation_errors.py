@@ -10,6 +10,8 @@ from consul_cluster.settings.problems import HIDDEN, NOT_SHOWN, Problem, Refusal
 from consul_cluster.settings.setting import Entry
 from consul_cluster.settings.written_forms import is_changed_date
 
+NO_SUCH_KEY = "there is no such key"
+
 QUOTES = "YAML may have changed it, so put it in quotes"
 """What to do with a value that YAML does not take for text."""
 
@@ -44,7 +46,7 @@ def _problem(entry: Entry, detail: Mapping[str, Any], refusal: Refusal) -> Probl
     if detail["type"] == "missing":
         value = None
     elif detail["type"] == "extra_forbidden":
-        value, reason = NOT_SHOWN, "there is no such key"
+        value, reason = NOT_SHOWN, NO_SUCH_KEY
     elif "[key]" in detail["loc"]:
         value = NOT_SHOWN  # the path ends with it
     elif isinstance(value, list | tuple | dict):

@@ -94,16 +94,15 @@ def create_keys(
 ) -> Keys:
     """Create the keys and seeds, except the keys of the CAs that are `given`.
 
-    In production, protect the keys and seeds that are in use both before and after this update: their generation is the
-    first one in a setting, as confirmed and as declared. Others may be removed later, or never come into use if the
-    update is refused.
+    Protect only those that are in use both before and after this update: their generation is the first one in a
+    setting, as confirmed and as declared. Others may be removed later, or never come into use if the update is refused.
     """
     before, declared = update.generations, settings.generations
 
     def options(recorded: str, generation: int, *names: str) -> pulumi.ResourceOptions:
         in_use = any(generation == before[name][0] == declared[name][0] for name in names)
         once = created_once(update, generation_name(recorded, generation), opts)
-        return protected(once, when=settings.production and in_use)
+        return protected(once, when=update.protects_keys and in_use)
 
     def ca_key(generation: int) -> CaKey:
         if generation in given:
@@ -131,7 +130,7 @@ def create_keys(
     }
     # Also without snapshots: if they are turned off and on again, the password must be the same.
     snapshot = {
-        generation: _password(f"{name}-snapshot", generation, protected(opts, when=settings.production))
+        generation: _password(f"{name}-snapshot", generation, protected(opts, when=update.protects_keys))
         for generation in range(1, settings.snapshot_key + 1)
     }
     return Keys(ca, {generation: key.apply(gossip_key) for generation, key in gossip.items()}, acl, snapshot)

@@ -1,6 +1,7 @@
 """The package in another project: installed from Git, it declares the same resources as this repository."""
 
 import re
+import shutil
 import subprocess
 import sys
 from email.parser import Parser
@@ -67,7 +68,8 @@ def test_the_wheel_has_the_tracked_files_and_one_command(wheel: Path) -> None:
     with ZipFile(wheel) as archive:
         files = {name for name in archive.namelist() if not name.startswith("consul_cluster-")}
         commands = archive.read(f"consul_cluster-{VERSION}.dist-info/entry_points.txt").decode()
-    assert files == {*working_tree("consul_cluster", PROJECT_DIR / "components")}
+    manual = {f"consul_cluster/{page}" for page in working_tree("docs", PROJECT_DIR)}
+    assert files == {*working_tree("consul_cluster", PROJECT_DIR / "components"), *manual}
     assert re.findall(r"^\S+", commands, re.MULTILINE) == ["[console_scripts]", "consul-cluster"]
 
 
@@ -104,21 +106,31 @@ def test_links_in_the_metadata_lead_to_files_of_the_release(wheel: Path, reposit
     assert "OWNER" not in str(metadata)
 
 
-def test_mypy_finds_a_wrong_argument(virtualenv: Path, tmp_path: Path) -> None:
-    """It reads the types of the installed package. Those of Pulumi's packages would take half a minute."""
+def test_the_command_previews_with_the_policies(virtualenv: Path, tmp_path: Path) -> None:
+    project = write_project(tmp_path / "project", virtualenv, documented_program(DESCRIPTION)[0])
+    stack = Stack(tmp_path / "stack", project=project)
+    shutil.copy(stack.settings_file, project)
+    command = [virtualenv / "bin" / "consul-cluster", "preview", stack.name, "--comment=comment.md"]
+    subprocess.run(command, cwd=project, env=stack.environment, check=True)
+    assert "policy pack consul-cluster" in (project / "comment.md").read_text()
+
+
+TYPED = """
+from consul_cluster.args import ResourcesArgsDict
+sizes: ResourcesArgsDict = {"requests": {"cpu": 2, "ephemeralStorage": "1Gi"}}
+Settings.from_config(server_resources=sizes, client_namespaces=["a", cluster.namespace], intentions={"db": ["web"]})
+Settings(extra_volumes=[{"mount_path": "/a", "secret": cluster.secret_name}], access_tokens={"a": {"keys": "read"}})
+"""
+
+
+def test_type_checkers_accept_lists_and_maps_and_find_mistakes(virtualenv: Path, tmp_path: Path) -> None:
+    # The types of Pulumi's packages would take mypy half a minute.
     (tmp_path / "mypy.ini").write_text("[mypy]\n[mypy-pulumi_kubernetes.*]\nfollow_imports = skip\n")
-    program, _ = documented_program(DESCRIPTION)
-    (tmp_path / "right.py").write_text(program)
-    (tmp_path / "wrong.py").write_text(program.replace('"standard"', "3"))
-    command = [
-        sys.executable,
-        "-m",
-        "mypy",
-        "--python-executable",
-        virtualenv / "bin" / "python",
-        "right.py",
-        "wrong.py",
-    ]
-    result = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    (error,) = re.findall(".*: error: .*", result.stdout)
-    assert error.startswith('wrong.py:4: error: Argument "storage_class"'), result.stdout
+    right = documented_program(DESCRIPTION)[0] + TYPED
+    mistakes = ["Settings(storage_class=3)", "Settings(storage_klass='a')", "Settings(tolerations=[{'kye': 'a'}])"]
+    (tmp_path / "program.py").write_text(right + "\n".join(mistakes))
+    for checker, option in (("mypy", "--python-executable"), ("pyright", "--pythonpath")):
+        command = [sys.executable, "-m", checker, option, virtualenv / "bin" / "python", "program.py"]
+        printed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False).stdout
+        lines = {int(line) - right.count("\n") for line in re.findall(r"program\.py:(\d+):.* error", printed)}
+        assert lines == {1, 2, 3}, printed

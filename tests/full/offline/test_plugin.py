@@ -160,15 +160,15 @@ def test_yaml_can_run_together_with_the_stack_dev() -> None:
     assert as_config(ours).items() <= as_config(theirs).items()
 
 
-def test_yaml_cannot_use_an_output_as_a_setting(example: Consumer) -> None:
+def test_yaml_can_use_an_output_as_a_setting(example: Consumer) -> None:
     program = example.project / "Pulumi.yaml"
     written: dict[str, Any] = yaml.safe_load(program.read_text())
     written["resources"]["name"] = {"type": "random:RandomId", "properties": {"byteLength": 2}}
     written["resources"]["consul"]["properties"]["namespace"] = "consul-${name.hex}"
     program.write_text(yaml.safe_dump(written))
-    (line,) = errors(example)
-    assert "consul-cluster:namespace" in line
-    assert "a plain value" in line
+    printed = example.preview("--diff")
+    assert "Not checked: namespace." in printed
+    assert "unknown0" not in printed
 
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="the Git server needs the port 443")

@@ -61,7 +61,16 @@ def make_preview(
 ) -> subprocess.CompletedProcess[str]:
     """Run the command behind `make preview`."""
     return run(
-        [sys.executable, "-m", "tools.preview", name, "--project", str(stack.project), *arguments],
+        [
+            sys.executable,
+            "-m",
+            "consul_cluster.operations",
+            "preview",
+            name,
+            "--project",
+            str(stack.project),
+            *arguments,
+        ],
         check=False,
         cwd=PROJECT_DIR,
         env={**stack.environment, **shell},

@@ -22,6 +22,7 @@ def test_a_preview_needs_no_cluster_and_shows_no_secret(stack: Stack, monkeypatc
     changes = json.loads(places["preview as JSON"])["changeSummary"]
     expected = dict(map(reversed, re.findall(r"(\d+) to (\w+)", summary(places["preview"]))))
     assert "update" in expected
+    assert "serverSettings" not in places["preview"]
     assert {step: str(count) for step, count in changes.items() if step != "same"} == expected
     stack.preview("--refresh=false", "--expect-no-changes")
 

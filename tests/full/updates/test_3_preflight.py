@@ -32,6 +32,7 @@ def test_no_server_is_restarted_while_another_is_away(stack: Stack, consul: Cons
     with stack.configured(stack.settings | changed), consul.without("consul-0"):
         refused = stack.refused()
         assert "consul-0 is not" in refused
+        assert "consul-0 cannot be scheduled" in refused
         assert "allowDegraded" in refused
     consul.wait_healthy(clients=1)
     after = consul.uids()

@@ -9,6 +9,7 @@ from unittest import mock
 import pytest
 
 from tests.support.consul import Consul, wait_for
+from tests.support.operations import consul_cluster
 from tests.support.others import mutating, patch, problems, wait_without_problems
 
 # test_4_servers.py deletes a claim, and test_2_namespaces.py the namespace.
@@ -71,7 +72,9 @@ def contents(consul, subject):
 def check_deleted(stack, consul, names):
     subjects = [objects(stack)[name] for name in names]
     consul.kubectl("delete", *map(reference, subjects))
-    missing = set(re.findall(r"The (\S+) (\S+) is missing: run pulumi up", problems(stack)))
+    # Without any agent, the status names the problems in an error, and prints no JSON.
+    status = consul_cluster(stack, "status", stack.name, check=False)
+    missing = set(re.findall(r"The (\S+) (\S+) is missing: run pulumi up", status))
     stack.up()
     # Platforms delete finished Jobs, and nothing needs them.
     assert missing == {(each["kind"], each["metadata"]["name"]) for each in subjects if each["kind"] != "Job"}
@@ -191,7 +194,8 @@ def test_updates_work_while_admission_changes_every_object(stack, consul):
         consul.kubectl("annotate", *map(reference, namespaced), "example.com/touched=1")
         stack.up()
         agents = consul.uids()
-        assert "differs from its declaration in spec.template.spec.containers[0].resources.requests.cpu" in stack.up()
+        assert "This update restarts" not in stack.preview()
+        stack.up()
         assert consul.uids() == agents
     stack.up()
     stack.preview("--expect-no-changes")

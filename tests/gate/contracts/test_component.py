@@ -1,5 +1,7 @@
 """The component among other components: parents, aliases and providers."""
 
+import re
+
 import pytest
 
 from tests.support.stack import PROJECT_DIR, STACK_FRAME, WITHOUT_CLUSTER, Stack
@@ -66,3 +68,28 @@ def test_a_forgotten_alias_is_named_with_the_old_urn(stack):
 def test_a_provider_that_renders_files_is_refused(stack, tmp_path):
     program = f"cluster('East', provider=Provider('files', kubeconfig='', render_yaml_to_directory='{tmp_path}'))"
     assert "cannot use a Kubernetes provider with renderYamlToDirectory" in preview(stack, program, True)
+
+
+def test_two_clusters_cannot_own_one_namespace(stack):
+    second = "ConsulCluster('second', Settings(environment='development', storage_class='a'))"
+    assert "would both own the namespace consul" in preview(stack, f"cluster('East'); {second}", True)
+
+
+UNKNOWN = "import pulumi_random; pet = pulumi_random.RandomPet('pet').id; "
+
+
+def test_a_preview_names_unknown_settings_and_shows_no_placeholder(stack):
+    unknown = "namespace=pet, image=pet, extra_environment={'TEAM': pet}"
+    (stack.project / "__main__.py").write_text(
+        f"{START}{UNKNOWN}cluster('East', {unknown}); new = cluster('West', {unknown}); "
+        "pulumi.export('address', new.https_address); pulumi.export('all', new.outputs())"
+    )
+    printed = " ".join(stack.preview("--diff").split())
+    assert "Not checked: namespace, image, extra_environment" in printed
+    assert "For namespace, image, it shows their last values" in printed
+    assert not re.search(r"unknown\d|to delete|to replace", printed)
+
+
+def test_an_unknown_setting_that_names_resources_is_refused(stack):
+    program = f"{UNKNOWN}cluster('East', client_namespaces=[pet], mesh_namespaces=[pet])"
+    assert "mesh_namespaces cannot be used: this preview does not know its value" in preview(stack, program, True)

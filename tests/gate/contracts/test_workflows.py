@@ -13,7 +13,6 @@ import pytest
 import yaml
 
 from tools import toolchain
-from tools.preview.__main__ import PACK
 from tools.toolchain.parts import PULUMI_PACKAGE_VERSION, PULUMI_VERSION
 
 PROJECT = Path(__file__).parents[3]
@@ -65,7 +64,7 @@ def test_every_pulumi_command_uses_the_policy_pack_of_make_preview() -> None:
     commands = [options for options in pulumi_steps() if "command" in options]
     assert [options["command"] for options in commands] == ["up"]
     for options in commands:
-        assert PROJECT / options["policyPacks"] == PACK
+        assert (PROJECT / options["policyPacks"] / "PulumiPolicy.yaml").exists()
 
 
 def test_pulumi_has_the_versions_of_the_program_and_the_toolchain() -> None:

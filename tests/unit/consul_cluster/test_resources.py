@@ -87,7 +87,9 @@ def test_every_kind_has_a_snapshot() -> None:
 
 def test_what_production_changes(snapshot: SnapshotAssertion) -> None:
     """Compare a diff of each resource's inputs, from development on storage nodes to production on a StorageClass."""
-    before, after = (readable(declare(settings(**SNAPSHOTS)).inputs) for settings in (development, production))
+    # The sizes of production would be in every pod.
+    same = SNAPSHOTS | {name: getattr(development(), name) for name in ("server_resources", "client_resources")}
+    before, after = (readable(declare(settings(**same)).inputs) for settings in (development, production))
     changes = dict.fromkeys(before.keys() - after.keys(), "removed")
     for name, inputs in after.items():
         old, new = (yaml.safe_dump(each, width=1000).splitlines() for each in (before.get(name, {}), inputs))

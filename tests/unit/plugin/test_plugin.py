@@ -1,6 +1,5 @@
 """The plugin: its schema has the settings and outputs, and its arguments are validated as settings."""
 
-import asyncio
 import re
 import sys
 from pathlib import Path
@@ -11,17 +10,18 @@ import pytest
 import yaml
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.settings import SettingsError
-from plugin.arguments import settings_from
-from plugin.provider import ConsulProvider
+from plugin.provider import ConsulProvider, settings_from
 from plugin.schema import TYPE, package_schema
 from tests.support.graph import development
 
 ROOT = Path(__file__).parents[3]
 EXAMPLE: dict[str, Any] = yaml.safe_load((ROOT / "examples" / "yaml" / "Pulumi.yaml").read_text())
 ARGUMENTS: dict[str, Any] = {"environment": "development", "storageNodes": ["node-1", "node-2", "node-3"]}
-STRINGS = {"type": "array", "items": {"type": "string", "plain": True}, "plain": True}
-ANY_MAP = {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}, "plain": True}
+STRINGS = {"type": "array", "items": {"type": "string"}}
+ANY_MAP = {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}}
+
+
+pytestmark = pytest.mark.usefixtures("event_loop")
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +51,7 @@ def test_name_and_description_are_those_of_the_project(schema: dict[str, Any]) -
         ("environment", {"type": "string"}),
         ("serverReplicas", {"type": "integer"}),
         ("ingressEnabled", {"type": "boolean"}),
-        ("storageNodes", {"type": "array", "items": {"type": "string", "plain": True}}),
+        ("storageNodes", {"type": "array", "items": {"type": "string"}}),
         ("serverResources", {"$ref": "#/types/consul-cluster:index:Resources"}),
         ("serverConfig", {"type": "object", "additionalProperties": {"$ref": "pulumi.json#/Any"}}),
         ("intentions", {"type": "object", "additionalProperties": STRINGS}),
@@ -61,7 +61,7 @@ def test_name_and_description_are_those_of_the_project(schema: dict[str, Any]) -
 def test_an_argument_has_the_type_of_the_setting(schema: dict[str, Any], name: str, expected: dict[str, Any]) -> None:
     argument = dict(schema["resources"][TYPE]["inputProperties"][name])
     del argument["description"]
-    assert argument == expected | {"plain": True}
+    assert argument == expected
 
 
 def test_every_output_is_described(schema: dict[str, Any]) -> None:
@@ -100,15 +100,9 @@ def test_an_invalid_argument_gives_the_error_of_the_setting(argument: str, value
     assert line.startswith(f"consul-cluster:{argument}{shown}")
 
 
-def test_an_argument_cannot_be_an_output() -> None:
-    async def parse() -> None:
-        secret = pulumi.Output.secret("text")
-        await secret.future()
-        settings_from(ARGUMENTS | {"namespace": secret, "storageNodes": ["node-1", secret]})
-
-    with pytest.raises(SettingsError, match="a plain value") as raised:
-        asyncio.run(parse())
-    assert [problem.key for problem in raised.value.problems] == ["storageNodes", "namespace"]
+def test_an_argument_can_be_a_secret() -> None:
+    settings = settings_from(ARGUMENTS | {"extraEnvironment": {"KEY": pulumi.Output.secret("text")}})
+    assert settings.secrets == {"extraEnvironment": {"KEY": "text"}}
 
 
 def test_another_resource_type_is_refused() -> None:
@@ -128,7 +122,7 @@ def test_the_example_fits_the_schema(schema: dict[str, Any]) -> None:
 
 def test_the_requirements_are_the_imported_packages_in_tested_versions() -> None:
     files = [path for folder in ("components", "plugin") for path in (ROOT / folder).rglob("*.py")]
-    sources = [path.read_text() for path in files if "operations" not in path.parts]
+    sources = [path.read_text() for path in files if not {"operations", "policy"} & {*path.parts}]
     modules = {name for source in sources for name in re.findall(r"^\s*(?:import|from) (\w+)", source, re.MULTILINE)}
     imported = {name.replace("_", "-") for name in modules - sys.stdlib_module_names - {"consul_cluster", "plugin"}}
     requirements = (ROOT / "plugin" / "requirements.txt").read_text().splitlines()[1:]

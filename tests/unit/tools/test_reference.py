@@ -13,6 +13,7 @@ from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry
 from consul_cluster.settings.setting import IN_PLACE, Setting
 from tools import reference
+from tools.argument_types import ARGS
 from tools.reference import broken_promises, config_block, contract, main, outputs_table, replace_generated
 
 ROOT = Path(__file__).parents[3]
@@ -26,7 +27,7 @@ OUTPUT = OutputSpec("gossipKey", "string", True, True, "The key.")
 @pytest.fixture
 def copy(tmp_path: Path) -> Path:
     """Return a copy of the generated files."""
-    for file in FILES:
+    for file in (*FILES, ARGS):
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(ROOT / file, tmp_path / file)
     return tmp_path
@@ -137,8 +138,8 @@ def test_pulumi_yaml_declares_each_setting_with_a_valid_default() -> None:
     # The engine checks a type before the program runs, and its error does not name the value.
     assert {setting.get("type", "string") for setting in declared.values()} == {"string"}
     defaults = {key: setting["default"] for key, setting in declared.items() if "default" in setting}
-    # The program must know whether an image is set.
-    assert (defaults.pop("image"), defaults.pop("envoyImage")) == ("", "")
+    # The program must know whether these are set.
+    assert {defaults.pop(key) for key in ("image", "envoyImage", "serverResources", "clientResources")} == {""}
     settings = defaults | {"environment": "development", "storageClass": "fast"}
     assert Settings.model_validate_json(json.dumps(settings)) == Settings.model_validate(
         {"environment": "development", "storage_class": "fast"}

@@ -25,4 +25,4 @@ class Dns(AddOn):
 
     def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
         """Add the block to CoreDNS's configuration."""
-        create_cluster_dns(cluster, core.services, core.steps.next())
+        create_cluster_dns(cluster, core.dns, core.steps.next())

@@ -6,7 +6,7 @@ import json
 import pulumi
 from pulumi_kubernetes.apps.v1 import Deployment
 from pulumi_kubernetes.batch.v1 import Job
-from pulumi_kubernetes.core.v1 import ConfigMapPatch, PodTemplateSpecArgsDict, ServiceAccount
+from pulumi_kubernetes.core.v1 import ConfigMapPatch, PodTemplateSpecArgsDict, Service, ServiceAccount
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy
 
@@ -19,7 +19,7 @@ from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, w
 from consul_cluster.kubernetes.metadata import with_extra
 from consul_cluster.kubernetes.pod import pod_spec
 from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.network.services import Services, coredns_block
+from consul_cluster.network.services import coredns_block
 from consul_cluster.settings import ResourceAmounts, Resources
 
 PROGRAM = SCRIPTS / "corefile.sh"
@@ -36,14 +36,14 @@ _RESOURCES = Resources(
 )
 
 
-def create_cluster_dns(cluster: AddOnCluster, services: Services, opts: pulumi.ResourceOptions) -> None:
+def create_cluster_dns(cluster: AddOnCluster, dns: Service, opts: pulumi.ResourceOptions) -> None:
     """Add the server block to CoreDNS's configuration, if the settings allow it. A destroy removes it.
 
     The pods are in CoreDNS's namespace: docs/adr/0039-a-pod-edits-the-corefile.md.
     """
     if cluster.settings.cluster_dns not in ("coredns", "coredns-custom"):
         return
-    block = coredns_block(cluster, services)
+    block = coredns_block(cluster, dns)
     # A pod needs them until it has ended.
     permitted = _after(opts, *_create_account(cluster, opts), _create_policy(cluster, opts))
     if key := _custom_key(cluster):

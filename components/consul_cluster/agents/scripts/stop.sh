@@ -2,6 +2,7 @@
 # server stays a voter. Steps and invariants: agents/README.md, Restart.
 #   CONSUL_HTTP_ADDR, MANAGEMENT_TOKEN_FILE, POD_NAME  the agent
 #   CONSUL_SERVERS_URL  a Service of all servers. That of each server has the same domain and port
+#   CONSUL_DNS_SERVICE_URL  the Service that a destroy deletes before the servers
 #   CONSUL_HOOKS_DIR  the programs of add-ons
 #   $1  the most seconds to wait, hooks included
 #   $2  the most seconds to wait without a leader
@@ -28,6 +29,12 @@ is_needed() {
     [ "$(answering "$others" | wc -l)" -lt "$(majority "$voters")" ]
 }
 
+# `has_name URL`: succeed unless DNS knows no such name.
+has_name() { curl --silent --insecure --max-time 1 --output /dev/null "$1" || [ $? != 6 ]; }
+
+# The second question tells a deleted Service from a DNS server that fails.
+is_destroyed() { [ "${CONSUL_DNS_SERVICE_URL-}" ] && ! has_name "$CONSUL_DNS_SERVICE_URL" && has_name "$CONSUL_SERVERS_URL"; }
+
 # Autopilot may not know a new leader for 2 s. If the transfer leaves no leader, Consul would hold the call for 7 s.
 hand_over() { ! leads 5 || send POST operator/raft/transfer-leader '' --max-time 2; }
 
@@ -52,6 +59,7 @@ main() {
         elif [ "$time" -ge "$elected_by" ] || ! listens "$CONSUL_HTTP_ADDR/v1/status/leader"; then
             return 0
         fi
+        ! is_destroyed || return 0
         sleep 1
         time=$(now)
     done

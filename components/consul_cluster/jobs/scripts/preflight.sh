@@ -8,6 +8,7 @@
 #   OLDEST_SOURCE  the oldest Consul that can be upgraded to this image in one step
 #   SERVER_MEMORY, CLIENT_MEMORY, NEED_METRICS  the declared limits in bytes, if any, and the metrics whose sum an agent needs
 #   CLIENT_SERVICE  the Service that lists the clients
+#   STUCK_FILE  why servers will not come back, if Kubernetes knows: checks/stuck_servers.py
 #   ALLOW_DEGRADED, STARTS_OVER  true or false
 #   TIMEOUT, RELOAD_TIMEOUT, ELECTION_SECONDS  how long to wait for the servers, for renewed certificates, and for a leader
 set -u
@@ -349,6 +350,8 @@ update() {
             deadline=$((time + TIMEOUT))
         elif [ "$found" ] && [ "$time" -ge "$deadline" ]; then
             refuse_servers "$found"
+        elif [ "$found" ] && [ "$ALLOW_DEGRADED" = false ] && [ -s "${STUCK_FILE-}" ]; then
+            refuse_servers "$(echo "$found"; cut -c -300 "$STUCK_FILE")"
         fi
         [ "$named" ] || [ -z "$found" ] || ! say_why "$started" "$found" || named=yes
         wait

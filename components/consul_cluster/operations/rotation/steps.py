@@ -1,6 +1,7 @@
 """The steps of a rotation: one `pulumi up` for each value of the settings that list the generations of keys."""
 
 import json
+import re
 from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -9,9 +10,11 @@ from typing import Any
 
 import typer
 from pydantic import TypeAdapter, ValidationError
+from pydantic.alias_generators import to_snake
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import PROJECT
+from consul_cluster.changes.record import CONFIGURED_KEYS
 from consul_cluster.changes.refusals import refusals
 from consul_cluster.operations.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.operations.terminal import OperationError, TerminalError, run, run_in_terminal
@@ -51,14 +54,29 @@ class Target:
         projects = {key.partition(":")[0] for key in self.config() if key.endswith(f":{GOSSIP_KEYS}")}
         return min(projects - {PROJECT}, default=PROJECT)
 
+    def key(self, setting: str, cluster: RecordedCluster) -> str:
+        """Return the key from which the program reads a setting. Raises OperationError if it reads none."""
+        key = cluster.record.get(CONFIGURED_KEYS, {}).get(setting)
+        # A program may also read the key by itself.
+        if key is None and f"{self.project}:{setting}" in self.config():
+            return f"{self.project}:{setting}"
+        if not key:
+            raise OperationError(
+                f"The program of this stack does not read {setting} from the stack's configuration, so nothing was "
+                f"changed. Write Settings.from_config(…), without the argument {to_snake(setting)}, and run pulumi up. "
+                "Or change the value in the program, one step at a time (docs/how-to/operations/rotate.md)"
+            )
+        return key
+
     def generations(self, settings: Sequence[str], cluster: RecordedCluster) -> Step:
         """Return settings of the stack, or the defaults of its project; what was confirmed if there is neither."""
         config = self.config()
         found: dict[str, list[int]] = {}
         for setting in settings:
-            key, original = f"{self.project}:{setting}", f"{PROJECT}:{setting}"
+            key, original = self.key(setting, cluster), f"{PROJECT}:{setting}"
             # As in Settings.of_stack.
-            if original in config and config.get(key, {}).get("value", "[1]") == "[1]":
+            inherits = key == f"{self.project}:{setting}" and original in config
+            if inherits and config.get(key, {}).get("value", "[1]") == "[1]":
                 key = original
             value = config.get(key, {}).get("value", json.dumps(cluster.generations(setting)))
             try:
@@ -132,13 +150,17 @@ def rotate(target: Target, rotation: Rotation) -> str:
     """
     first = cluster = target.cluster()
     before = target.generations(rotation.settings, cluster)
-    coming = rotation.plan(before, cluster)
+    keys = {setting: target.key(setting, cluster) for setting in rotation.settings}
+    try:
+        coming = rotation.plan(before, cluster)
+    except OperationError as error:
+        raise OperationError(re.sub(rf"{PROJECT}:(\w+)", lambda key: keys.get(key[1], key[0]), str(error))) from None
     with _saying_how_to_go_on(target, rotation, coming[-1]):
         for number, step in enumerate(coming, 1):
             rotation.prepare(cluster, {**before, **step})
             shown = ", ".join(f"{setting} is {generations}" for setting, generations in step.items())
             print(f"Step {number} of {len(coming)}: {shown}", flush=True)
-            cluster = _update(target, before, step)
+            cluster = _update(target, keys, before, step)
             before = {**before, **step}
         return rotation.prove(first, cluster)
 
@@ -161,25 +183,25 @@ def _saying_how_to_go_on(target: Target, rotation: Rotation, last: Step) -> Gene
         raise
 
 
-def _update(target: Target, before: Step, step: Step) -> RecordedCluster:
+def _update(target: Target, keys: Mapping[str, str], before: Step, step: Step) -> RecordedCluster:
     """Take one step: change the settings, run `pulumi up`, and check in the state that every agent has confirmed it.
 
     Returns the cluster in the state after the update.
     """
-    _configure(target, step)
+    _configure(target, keys, step)
     run_in_terminal(target.pulumi("up", *(["--yes"] if target.yes else [])))
     cluster = target.cluster()
     ignored = [setting for setting, generations in step.items() if cluster.generations(setting) != generations]
     if ignored:
-        _configure(target, {setting: before[setting] for setting in ignored})
-        keys = ", ".join(f"{target.project}:{setting}" for setting in ignored)
+        _configure(target, keys, {setting: before[setting] for setting in ignored})
+        unread = ", ".join(keys[setting] for setting in ignored)
         raise OperationError(
-            f"pulumi up did not change the keys: the program of this stack does not read the setting {keys}. "
+            f"pulumi up did not change the keys: the program of this stack does not read the setting {unread}. "
             "Change the value in the program, one step at a time (docs/how-to/operations/rotate.md)"
         )
     return cluster
 
 
-def _configure(target: Target, step: Step) -> None:
+def _configure(target: Target, keys: Mapping[str, str], step: Step) -> None:
     for setting, generations in step.items():
-        run(target.pulumi("config", "set", f"{target.project}:{setting}", json.dumps(generations)))
+        run(target.pulumi("config", "set", keys[setting], json.dumps(generations)))

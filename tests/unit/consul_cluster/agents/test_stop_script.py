@@ -70,6 +70,7 @@ def run(
     token = str(folder / "management")
     pod = {
         "CONSUL_SERVERS_URL": "https://consul-ui.here.svc:8501",
+        "CONSUL_DNS_SERVICE_URL": "https://consul-dns.here.svc",
         "CONSUL_HOOKS_DIR": str(folder / "hooks"),
         "POD_NAME": f"consul-{me}",
         "MANAGEMENT_TOKEN_FILE": token,
@@ -101,6 +102,12 @@ def test_a_server_waits_for_one_that_autopilot_has_not_found_dead(tmp_path: Path
 def test_a_server_does_not_wait_for_services_that_are_deleted(tmp_path: Path) -> None:
     write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter"), autopilot_server(2, "voter")])
     assert run(tmp_path, 1, False, answers="case $url in https*) exit 6 ;; esac") == ([], 0)
+
+
+@pytest.mark.parametrize(("unknown", "seconds"), [("*consul-dns*", 0), ("*consul-dns* | *consul-ui*", 20)])
+def test_a_destroy_ends_the_wait_but_a_failure_of_dns_does_not(tmp_path, unknown, seconds):
+    write_state(tmp_path, [autopilot_server(0, "leader"), autopilot_server(1, "voter")])
+    assert run(tmp_path, 1, False, answers=f"case $url in {unknown}) exit 6 ;; esac") == ([], seconds)
 
 
 def test_a_leader_hands_over(tmp_path: Path) -> None:

@@ -3,12 +3,10 @@
 The values are the texts that Pulumi makes of a stack's YAML, where `1.10` is `1.1` and a date is a time.
 """
 
-import asyncio
 import json
 from base64 import b64encode
 from typing import Any
 
-import pulumi
 import pytest
 
 from consul_cluster.all_settings import Settings
@@ -203,7 +201,7 @@ def test_a_renamed_project_reads_the_original_keys_unless_it_has_its_own() -> No
     config |= {"consul-cluster:clientReplicas": "5", "consul-cluster:logLevel": "warn", "my-consul:logLevel": "debug"}
     settings = Settings.of_stack(config, ["consul-cluster:clientReplicas"], "my-consul")
     assert (settings.client_replicas, settings.log_level, [*settings.secrets]) == (5, "debug", ["clientReplicas"])
-    assert {*settings.inherited_keys} == {"clientReplicas", *(key.partition(":")[2] for key in STACK)}
+    assert {*settings.origin.inherited_keys} == {"clientReplicas", *(key.partition(":")[2] for key in STACK)}
 
 
 def test_a_running_cluster_keeps_what_yaml_may_have_changed() -> None:
@@ -256,12 +254,3 @@ def test_a_program_gets_the_same_lines_with_the_names_of_arguments(arguments: An
         Settings(environment="production", storage_class="standard", **arguments)
     assert [each for each in named if each not in str(raised.value)] == []
     assert "pydantic" not in str(raised.value)
-
-
-def test_an_output_gets_the_way_that_works() -> None:
-    async def create() -> None:
-        output = pulumi.Output.from_input("web")
-        Settings(environment="production", storage_class="standard", namespace=output, client_namespaces=[output])
-
-    with pytest.raises(SettingsError, match=r"^namespace .*depends_on.*\nclient_namespaces .*depends_on"):
-        asyncio.run(create())

@@ -43,6 +43,14 @@ def test_a_stack_from_before_there_were_generations_has_the_first(members: Stack
     assert members.updates == [[1, 2], [2, 1], [2]]
 
 
+@pytest.mark.parametrize(("has_keys", "configured"), [(False, {}), (True, {"gossipKeys": ""})])
+def test_a_program_that_cannot_read_the_key_gets_the_line_before_any_update(members, has_keys, configured):
+    members.has_keys, members.record = has_keys, {"configuredKeys": configured}
+    with pytest.raises(OperationError, match=r"Write Settings.from_config\(…\), without the argument gossip_keys"):
+        rotate_gossip(TARGET, SERVER)
+    assert (members.updates, members.generations) == ([], None)
+
+
 def test_a_program_that_does_not_use_the_setting_is_told_so(members: Stack) -> None:
     members.reads_setting = False
     with pytest.raises(OperationError, match="does not read the setting consul-cluster:gossipKeys"):

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from policy.consul_policies.registration import decode
-from policy.consul_policies.selectors import selects
-from policy.consul_policies.values import UNKNOWN, Secret, dig, leaves
+from consul_cluster.policy.registration import decode
+from consul_cluster.policy.selectors import selects
+from consul_cluster.policy.values import UNKNOWN, Secret, dig, leaves
 
 
 def test_selectors_select_as_in_kubernetes() -> None:

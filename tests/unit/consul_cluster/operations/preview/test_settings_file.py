@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from tools.preview import settings_file
+from consul_cluster.operations.preview import settings_file
 
 SETTINGS = """\
 encryptionsalt: v1:salt

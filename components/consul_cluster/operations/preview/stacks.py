@@ -12,17 +12,11 @@ from typing import Any
 
 import yaml
 
-from tools import toolchain
-from tools.commands import run
-from tools.errors import ToolError
-from tools.preview import settings_file
+from consul_cluster.operations.preview import settings_file
+from consul_cluster.operations.terminal import OperationError, run
 
 # For an empty stack without encrypted settings.
 _ANY_PASSPHRASE = {"PULUMI_CONFIG_PASSPHRASE": "nothing is encrypted"}
-
-
-class PreviewError(ToolError):
-    """There is no preview."""
 
 
 @dataclass(frozen=True)
@@ -40,7 +34,9 @@ class Target:
 @contextmanager
 def target(name: str, project: Path) -> Generator[Target]:
     """Yield the stack in the backend, or else an empty one in a temporary backend."""
-    environment = _with_users_login(dict(os.environ), project)
+    environment = dict(os.environ)
+    if not (project / "Pulumi.yaml").is_file():
+        raise OperationError(f"{project} has no Pulumi.yaml: run the command in the project's folder, or set --project")
     # In Pulumi Cloud, the name may include the organization.
     stack = name.rpartition("/")[2]
     exists = stack in _stacks(environment, project)
@@ -59,18 +55,17 @@ def target(name: str, project: Path) -> Generator[Target]:
 
 
 def _settings_of(stack: str, project: Path, *, exists: bool) -> Path:
-    """Return the stack's settings file. Raise PreviewError if there is none."""
+    """Return the stack's settings file. Raise OperationError if there is none."""
     settings = project / f"Pulumi.{stack}.yaml"
     if settings.is_file():
         return settings
     if (other := settings.with_suffix(".yml")).exists():
-        raise PreviewError(f"Pulumi does not read {other.name}: rename it to {settings.name}")
+        raise OperationError(f"Pulumi does not read {other.name}: rename it to {settings.name}")
     if exists:
-        raise PreviewError(f"The stack {stack} has no settings: there is no {settings.name}")
+        raise OperationError(f"The stack {stack} has no settings: there is no {settings.name}")
     known = ", ".join(sorted(file.name[len("Pulumi.") : -len(".yaml")] for file in project.glob("Pulumi.*.yaml")))
-    raise PreviewError(
-        f"There is no stack {stack}: neither in the backend nor as {settings.name}. "
-        f"There are settings for: {known}. Say which: make preview STACK=…"
+    raise OperationError(
+        f"There is no stack {stack}: neither in the backend nor as {settings.name}. There are settings for: {known}"
     )
 
 
@@ -92,15 +87,6 @@ def _stacks(environment: Mapping[str, str], project: Path) -> set[str]:
     return {str(stack["name"]).rpartition("/")[2] for stack in listed}
 
 
-def _with_users_login(environment: dict[str, str], project: Path) -> dict[str, str]:
-    """Return the environment without `make env`'s backend if the user's own Pulumi is logged in to another one."""
-    if environment.get("PULUMI_BACKEND_URL") == f"file://{project / '.state'}" and toolchain.users_pulumi():
-        credentials = Path(environment.get("PULUMI_HOME", Path.home() / ".pulumi")) / "credentials.json"
-        if credentials.exists() and json.loads(credentials.read_text()).get("current"):
-            del environment["PULUMI_BACKEND_URL"]
-    return environment
-
-
 def _pulumi(*arguments: str, environment: Mapping[str, str], folder: Path) -> str:
     command = ["pulumi", *arguments, "--non-interactive"]
-    return run(command, what=f"pulumi {' '.join(arguments)}", cwd=folder, env=environment).stdout
+    return run(command, cwd=folder, env=environment)

@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from policy.consul_policies.resources import Resource
+from consul_cluster.policy.resources import Resource
 from tests.support.policy_cluster import GOSSIP_KEY, messages, valid_cluster
 
 

@@ -8,9 +8,9 @@ from typing import Any
 
 import pytest
 
-from policy.consul_policies import exposure, plain_text, protected_ca
-from policy.consul_policies.resources import Resource
-from policy.consul_policies.values import UNKNOWN, Secret
+from consul_cluster.policy import exposure, plain_text, protected_ca
+from consul_cluster.policy.resources import Resource
+from consul_cluster.policy.values import UNKNOWN, Secret
 from tests.support.policy_cluster import (
     GOSSIP_KEY,
     LABELS,

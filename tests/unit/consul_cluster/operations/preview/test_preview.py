@@ -4,8 +4,8 @@ from typing import Any
 
 import pytest
 
-from tools.preview import events, formatting
-from tools.preview.properties import differences
+from consul_cluster.operations.preview import events, formatting
+from consul_cluster.operations.preview.properties import differences
 
 SECRET_KEY = "c2VjcmV0LXNlY3JldC1zZWNyZXQtc2VjcmV0LTEyMzQ="  # noqa: S105
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
@@ -124,12 +124,20 @@ def test_no_value_breaks_the_markdown() -> None:
     assert comment.count("````") == 2
 
 
+def test_a_comment_begins_with_the_restarts() -> None:
+    line = "This update restarts the servers of the cluster consul. The reason: a change of logLevel"
+    said = [{"diagnosticEvent": {"severity": "info", "message": message}} for message in ("Something else", line)]
+    comment = formatting.markdown("prod", events.read(said), "", failed=False)
+    assert comment.splitlines()[2:5] == ["```text", line, "```"]
+    assert "Something else" not in comment
+
+
 def test_a_comment_is_never_too_long_for_github() -> None:
     many = [step("delete", "kubernetes:core/v1:ConfigMap", f"{'long' * 20}-{number}") for number in range(2000)]
     said = [{"policyEvent": {"policyName": "policy", "message": "what\n" + "message " * 50}}] * 200
     comment = formatting.markdown("prod", events.read([*many, *said]), "", failed=True)
     assert 60000 < len(comment) <= formatting.MAX_COMMENT_CHARACTERS
-    assert "more lines: make preview shows them" in comment
+    assert "more lines: the job's log has them" in comment
     assert comment.endswith("```\n\n</details>\n")
 
 

@@ -7,8 +7,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from policy.consul_policies.values import dig
-from tools.preview.properties import Difference, differences, printable, unmasked_inputs
+from consul_cluster.basics.identity import RESTARTS
+from consul_cluster.operations.preview.properties import Difference, differences, printable, unmasked_inputs
+from consul_cluster.policy.values import dig
 
 # The steps that reviewers see; those that may lose data come first. A replacement has two more steps, which are left
 # out: create-replacement and delete-replaced.
@@ -59,6 +60,8 @@ class Preview:
     violations: list[Violation] = field(default_factory=list[Violation])
     errors: list[str] = field(default_factory=list[str])
     warnings: list[str] = field(default_factory=list[str])
+    restarts: list[str] = field(default_factory=list[str])
+    """For each cluster whose pods restart, the line that names them."""
     packs: list[str] = field(default_factory=list[str])
     generated_names: set[str] = field(default_factory=set[str])
     """The names of new objects whose suffix is random. The update generates other ones."""
@@ -126,3 +129,5 @@ def _add_diagnostic(preview: Preview, diagnostic: Mapping[str, Any]) -> None:
         preview.errors.append(message)
     elif diagnostic["severity"] == "warning" and not message.startswith(_WITHOUT_CLUSTER):
         preview.warnings.append(message)
+    elif message.startswith(RESTARTS):
+        preview.restarts = sorted([*preview.restarts, message])

@@ -10,11 +10,11 @@ from typing import Any, cast
 
 from consul_cluster.basics.identity import COMPONENT_TYPE, REVISION_ANNOTATION
 from consul_cluster.changes.record import SERVER_SETTINGS
-from policy.consul_policies.plain_text import argument_gives_away, gives_away
-from policy.consul_policies.values import Secret, joined, mapping, sequence
+from consul_cluster.engine.output_values import UNKNOWN_TEXT
+from consul_cluster.policy.plain_text import argument_gives_away, gives_away
+from consul_cluster.policy.values import Secret, joined, mapping, sequence
 
 SECRET = "[secret]"  # noqa: S105 - as Pulumi prints it
-_UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
 _MISSING = object()
 
 # In the engine's events, a Pulumi secret is a map with this entry, and without its value.
@@ -96,7 +96,7 @@ def _compared(path: str, old: object, new: object) -> Iterator[tuple[str, Sequen
             for was, now in _changed_items([*map(_exact, before)], [*map(_exact, after)]):
                 items = _MISSING if was is None else before[was], _MISSING if now is None else after[now]
                 yield from _compared(f"{path}[{was if now is None else now}]", *items)
-        case str(), str() if "\n" in old + new and not {old, new} & {_UNKNOWN, SECRET}:
+        case str(), str() if "\n" in old + new and not {old, new} & {UNKNOWN_TEXT, SECRET}:
             # The quotes of `repr` show spaces at the ends of a line, and it leaves the quotes of JSON as they are.
             before, after = ([*map(repr, text.split("\n"))] for text in (old, new))
             for was, now in _changed_items(before, after):
@@ -127,7 +127,7 @@ def _lines(value: object) -> Sequence[str]:
         sort_keys=True,
         indent=2 if len(line) > _LINE_CHARACTERS else None,
     )
-    return text.replace(f'"{_UNKNOWN}"', "(known after the update)").split("\n")
+    return text.replace(f'"{UNKNOWN_TEXT}"', "(known after the update)").split("\n")
 
 
 def _masked(mark: Secret) -> str:
@@ -143,7 +143,7 @@ def _at(properties: Any, path: str) -> object:
         elif isinstance(value, list) and index and int(index) < len(cast("list[Any]", value)):
             value = cast("list[Any]", value)[int(index)]
         else:
-            return cast("object", value) if isinstance(value, Secret) or value in (SECRET, _UNKNOWN) else _MISSING
+            return cast("object", value) if isinstance(value, Secret) or value in (SECRET, UNKNOWN_TEXT) else _MISSING
     return cast("object", value)
 
 
@@ -185,4 +185,4 @@ def _all_marked(mark: type[Secret], value: Any) -> Any:
     """Return a value, or each value of a map, with a mark. Unknown values and marked secrets stay."""
     if isinstance(value, Mapping):
         return {key: _all_marked(mark, item) for key, item in mapping(value).items()}
-    return value if isinstance(value, Secret) or value in (_UNKNOWN, SECRET) else mark(value)
+    return value if isinstance(value, Secret) or value in (UNKNOWN_TEXT, SECRET) else mark(value)

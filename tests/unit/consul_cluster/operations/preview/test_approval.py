@@ -11,9 +11,9 @@ from hypothesis import strategies as st
 from markdown_it import MarkdownIt
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.operations.preview import events, formatting
+from consul_cluster.operations.preview.properties import differences
 from tests.support import graph
-from tools.preview import events, formatting
-from tools.preview.properties import differences
 
 AUTONAMED = {"pulumi.com/autonamed": "true"}
 UNKNOWN = "04da6b54-80e4-46f7-96ec-b56ff0331ba9"
@@ -70,7 +70,7 @@ def test_1500_changed_entries_hide_no_other_change() -> None:
     many = step(entries(1500, "deny"), entries(1500, "allow"), name="a")
     written = comment(many, step({"replicas": 3}, {"replicas": 5}, name="b"))
     assert len(written) <= formatting.MAX_COMMENT_CHARACTERS
-    assert " more lines: make preview shows them, also in the job's log\n~ update  C b\n      replicas\n" in written
+    assert " more lines: the job's log has them\n~ update  C b\n      replicas\n" in written
     assert 'configEntries[1499].Sources[0].Action\n-       "deny"\n+       "allow"\n' in printed(many)
 
 

@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from itertools import accumulate, chain, groupby
 from operator import attrgetter
 
-from tools.preview.events import OPERATIONS, Change, Preview
-from tools.preview.properties import printable
+from consul_cluster.operations.preview.events import OPERATIONS, Change, Preview
+from consul_cluster.operations.preview.properties import printable
 
 # GitHub refuses longer comments.
 MAX_COMMENT_CHARACTERS = 65536
@@ -38,7 +38,12 @@ def verdict(preview: Preview, *, failed: bool) -> str:
 
 def text(stack: str, preview: Preview, note: str, *, failed: bool) -> str:
     """Return the preview as text."""
-    lines = [f"Preview of stack {stack}: {verdict(preview, failed=failed)}", *([note] if note else []), ""]
+    lines = [
+        f"Preview of stack {stack}: {verdict(preview, failed=failed)}",
+        *preview.restarts,
+        *([note] if note else []),
+        "",
+    ]
     lines += [*chain.from_iterable(diff(preview)), ""] if preview.changes else []
     lines += [f"{summary(preview)}; {_checked(preview)}"]
     lines += ["", *problems(preview)] if preview.violations or preview.errors or preview.warnings else []
@@ -49,6 +54,7 @@ def markdown(stack: str, preview: Preview, note: str, *, failed: bool) -> str:
     """Return the preview as Markdown, cut to the length of a comment. Two previews of one change give equal results."""
     sign = "❌" if failed else "✅"
     lines = [f"### {sign} Preview of stack {_code(printable(stack))}: {verdict(preview, failed=failed)}", ""]
+    lines += [*_fenced(preview.restarts, "text"), ""] if preview.restarts else []
     lines += [note, ""] if note else []
     lines += [f"**{summary(preview)}**; {_checked(preview)}", ""]
     lines += [f"Fingerprint of all changes: `{fingerprint(preview)}`", ""] if preview.changes else []
@@ -151,7 +157,7 @@ def _cut(lines: list[str], characters: int) -> list[str]:
         if used > characters:
             return [
                 *lines[:index],
-                f"… {len(lines) - index} more lines: make preview shows them, also in the job's log",
+                f"… {len(lines) - index} more lines: the job's log has them",
             ]
     return lines
 

@@ -14,7 +14,7 @@ import yaml
 from yaml.reader import Reader
 
 from consul_cluster.basics.identity import PROJECT
-from tools.errors import ToolError
+from consul_cluster.operations.terminal import OperationError
 
 # The start of a line about the encryption of settings.
 _ENCRYPTION = re.compile(r"^(\ufeff?)(?=(encryptionsalt|encryptedkey|secretsprovider):)", re.MULTILINE)
@@ -23,7 +23,7 @@ _ENCRYPTION = re.compile(r"^(\ufeff?)(?=(encryptionsalt|encryptedkey|secretsprov
 _REWRITTEN = re.compile(r"[-+]?(0[0-9]+|0[xob][0-9A-Fa-f_]+|[0-9.]+[eE][-+]?[0-9]+|[0-9]+_[0-9_]+)")
 
 
-class SettingsFileError(ToolError):
+class SettingsFileError(OperationError):
     """The settings file has a mistake."""
 
 
