@@ -72,7 +72,7 @@ def outputs_table(outputs: Iterable[OutputSpec]) -> str:
 
 
 def refusals_table() -> str:
-    """Return the Markdown table of docs/explanation/security.md."""
+    """Return the Markdown table of docs/reference/refusals.md."""
     rows = [(row.change, row.reason, row.way) for row in (*REFUSALS, *LIVE_REFUSALS)]
     table = _table(("change", "why it is refused", "what to do"), rows)
     return re.sub(r"docs/how-to/([\w/-]+)\.md", r"[\1](../how-to/\1.md)", table)
@@ -118,7 +118,7 @@ def rendered_files(root: Path) -> dict[str, str]:
         "Pulumi.yaml": ("settings", lambda: config_block(entries)),
         "docs/reference/settings.md": ("settings", lambda: settings_table(entries)),
         "docs/reference/outputs.md": ("outputs", lambda: outputs_table(outputs)),
-        "docs/explanation/security.md": ("refusals", refusals_table),
+        "docs/reference/refusals.md": ("refusals", refusals_table),
     }
     rendered: dict[str, str] = {}
     for path, (name, render) in sections.items():

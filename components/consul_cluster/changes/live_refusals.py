@@ -62,7 +62,7 @@ LIVE_REFUSALS = (
     _REPLACED_PROVIDER,
     _BLOCKED_RESTART,
 )
-"""The kinds of these refusals, for docs/explanation/security.md."""
+"""The kinds of these refusals, for docs/reference/refusals.md."""
 
 REPLACED_PROVIDER = (
     "Pulumi takes the provider's new configuration, such as a new kubeconfig, for another Kubernetes cluster: "

@@ -75,7 +75,7 @@ def _nothing(_compared: Comparison) -> Iterator[Found]:
 
 
 class Refusal(NamedTuple):
-    """A kind of refused change: the change as docs/explanation/security.md lists it, the reason, and the safe way.
+    """A kind of refused change: the change as docs/reference/refusals.md lists it, the reason, and the safe way.
 
     `find` yields the changes in a comparison of records. Those in live_refusals are found in other ways.
     """
@@ -379,4 +379,4 @@ REFUSALS = (
         partial(_new_key, ACL_SEED, "a seed of ACL tokens", _ROTATE),
     ),
 )
-"""Every kind of change that is refused, in the order of docs/explanation/security.md."""
+"""Every kind of change that is refused, in the order of docs/reference/refusals.md."""

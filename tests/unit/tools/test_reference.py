@@ -18,7 +18,7 @@ from tools.reference import broken_promises, config_block, contract, main, outpu
 
 ROOT = Path(__file__).parents[3]
 FILES = [
-    *("Pulumi.yaml", "docs/reference/settings.md", "docs/reference/outputs.md", "docs/explanation/security.md"),
+    *("Pulumi.yaml", "docs/reference/settings.md", "docs/reference/outputs.md", "docs/reference/refusals.md"),
     "docs/reference/outputs-contract.json",
 ]
 OUTPUT = OutputSpec("gossipKey", "string", True, True, "The key.")
@@ -53,12 +53,12 @@ def test_a_stale_file_is_named_and_rewritten(copy: Path, file: str, capsys: pyte
 
 
 def test_a_missing_marker_is_an_error_that_names_the_file(copy: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    page = copy / "docs/explanation/security.md"
+    page = copy / "docs/reference/refusals.md"
     page.write_text(page.read_text().replace("<!-- generated: refusals -->", ""))
     assert main([], copy) == 1
     printed = capsys.readouterr().err
     assert printed.startswith(
-        "docs/explanation/security.md: expected one pair of comments 'generated: refusals' and 'end'"
+        "docs/reference/refusals.md: expected one pair of comments 'generated: refusals' and 'end'"
     )
     assert "Traceback" not in printed
 
