@@ -4,10 +4,12 @@
 """
 
 import argparse
+import inspect
 import json
 import re
 import sys
 from collections.abc import Callable, Iterable, Mapping
+from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +20,8 @@ from consul_cluster.changes.live_refusals import LIVE_REFUSALS
 from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry
+from consul_cluster.settings.cluster_settings import ClusterSettings
+from consul_cluster.settings.topic import Topic
 from tools.argument_types import ARGS, args_module
 
 CONTRACT = "docs/reference/outputs-contract.json"
@@ -32,8 +36,13 @@ class GenerationError(Exception):
     """A generated file cannot be written: a marker is missing, or the outputs' contract would be broken."""
 
 
+def settings_by_topic(entries: Iterable[Entry]) -> str:
+    """Return a heading and a table for each topic of docs/reference/settings.md."""
+    return "\n\n".join(f"## {topic}\n\n{settings_table(group)}" for topic, group in groupby(entries, _topic))
+
+
 def settings_table(entries: Iterable[Entry]) -> str:
-    """Return the Markdown table of docs/reference/settings.md."""
+    """Return the Markdown table of these settings."""
     rows = [
         (f"`{entry.key}`", _default(entry), entry.setting.purpose, entry.setting.allowed, entry.setting.change.effect)
         for entry in entries
@@ -116,7 +125,7 @@ def rendered_files(root: Path) -> dict[str, str]:
     entries, outputs = Settings.entries(), output_specs()
     sections: dict[str, tuple[str, Callable[[], str]]] = {
         "Pulumi.yaml": ("settings", lambda: config_block(entries)),
-        "docs/reference/settings.md": ("settings", lambda: settings_table(entries)),
+        "docs/reference/settings.md": ("settings", lambda: settings_by_topic(entries)),
         "docs/reference/outputs.md": ("outputs", lambda: outputs_table(outputs)),
         "docs/reference/refusals.md": ("refusals", refusals_table),
     }
@@ -162,6 +171,15 @@ def main(arguments: list[str], root: Path = _ROOT) -> int:
             (root / path).write_text(rendered[path])
             print(f"{path} is written")
     return int(check and bool(stale))
+
+
+def _topic(entry: Entry) -> str:
+    """Return the subject of the class that defines a setting, from its docstring: "The settings of SUBJECT."."""
+    owner = next(base for base in Settings.__mro__ if entry.name in inspect.get_annotations(base))
+    # The base of all topics defines `environment`, which is a setting of the whole cluster.
+    summary = (ClusterSettings if owner is Topic else owner).__doc__ or ""
+    subject = re.sub(r"^The settings? (of|for) ", "", summary.partition(".")[0])
+    return subject[:1].upper() + subject[1:]
 
 
 def _default(entry: Entry) -> str:

@@ -131,6 +131,16 @@ def test_a_setting_s_row_and_declaration(default: Any, required: bool, cell: str
     assert yaml.safe_load(config_block([entry])) == {"config": {"aKey": {"description": "What: it is"} | declared}}
 
 
+def test_each_topic_has_one_heading_above_its_settings() -> None:
+    sections = [section.partition("\n") for section in reference.settings_by_topic(Settings.entries()).split("## ")[1:]]
+    tables = {heading: table for heading, _, table in sections}
+    assert len(tables) == len(sections)
+    assert "" not in tables
+    assert "| `environment` |" in tables["The cluster as a whole"]
+    assert "| `storageClass` |" in tables["The servers and their volumes"]
+    assert "| `peers` |" in tables["Cluster peering"]
+
+
 def test_pulumi_yaml_declares_each_setting_with_a_valid_default() -> None:
     config: dict[str, dict[str, Any]] = yaml.safe_load((ROOT / "Pulumi.yaml").read_text())["config"]
     declared = {key: setting for key, setting in config.items() if ":" not in key}  # the others are of a provider
