@@ -178,7 +178,7 @@ def _topic(entry: Entry) -> str:
     owner = next(base for base in Settings.__mro__ if entry.name in inspect.get_annotations(base))
     # The base of all topics defines `environment`, which is a setting of the whole cluster.
     summary = (ClusterSettings if owner is Topic else owner).__doc__ or ""
-    subject = re.sub(r"^The settings? (of|for) ", "", summary.partition(".")[0])
+    subject = re.sub(r"^The settings? (of|for) |(?<= and )of ", "", summary.partition(".")[0])
     return subject[:1].upper() + subject[1:]
 
 
