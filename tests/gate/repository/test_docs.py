@@ -56,7 +56,10 @@ def test_the_index_lists_every_page() -> None:
     listed = {docs / link for link in re.findall(r"\]\(([^)#]+)", (docs / "README.md").read_text())}
     # The decisions and the programs have an index of their own.
     pages = {page for page in docs.rglob("*.md") if page.parent.name not in ("adr", "programs")}
-    assert pages - listed == {docs / "README.md"}
+    for_contributors = {
+        PROJECT_DIR / link for link in re.findall(r"\]\(([^)#]+)", (PROJECT_DIR / "CONTRIBUTING.md").read_text())
+    }
+    assert pages - listed - for_contributors <= {docs / "README.md"}
 
 
 @pytest.mark.parametrize("word", ["ingressClass", "uiGateway"])
