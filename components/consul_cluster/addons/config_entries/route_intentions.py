@@ -62,6 +62,8 @@ def unusable_routes(declared: Sequence[ConfigEntry], settings: Settings) -> Iter
             allow = f"add {gateway} to the list {service} of intentions"
         if key and value_in(sources[key], "Action") != "allow":
             reason = f"its intention would override the restriction of {key[1]} => {key[0]}. If that is meant, {allow}"
+            if value_in(sources[key], "Permissions"):
+                reason += f". To keep the restriction, such as a JWT, give the source {gateway} the same Permissions"
         elif service in of_teams:
             reason = (
                 f"its intention would replace those of the team that owns {service}. Move them to intentions or "

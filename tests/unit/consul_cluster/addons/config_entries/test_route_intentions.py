@@ -45,7 +45,7 @@ def test_an_intention_that_names_the_gateway_stays_as_it_is():
     ("settings", "said"),
     [
         (routed(intentions("web", "*", Action="deny")), "of * => web. If that is meant, add {Name: door_gateway, "),
-        (routed(intentions("web", "*", **ONLY_GET)), "override the restriction of * => web"),
+        (routed(intentions("web", "*", **ONLY_GET)), "give the source door_gateway the same Permissions"),
         (routed(intentions("*", "*", Action="deny")), "of * => *. If that is meant, add door_gateway to the list web"),
         (routed(intentions("*", "door_gateway", Action="deny")), "override the restriction of door_gateway => *"),
         (routed(**TEAM), "replace those of the team that owns web. Move them to intentions"),
