@@ -24,6 +24,7 @@ from consul_cluster.settings import PROJECT, Problem, SettingsError
 from consul_cluster.settings.origin import Origin
 from consul_cluster.settings.placeholders import validate_with_placeholders
 from consul_cluster.settings.problems import HIDDEN
+from consul_cluster.settings.unknown_keys import has_prefix
 from consul_cluster.settings.validation_errors import without_secrets
 
 _PUBLIC = "it is a secret, and this setting cannot be hidden. Pass it through Pulumi's unsecret"
@@ -78,7 +79,7 @@ class Settings(
         config, secret_keys = stack_config()
         if name != pulumi.get_project():
             # The other keys belong to the program, or to its other clusters.
-            config = {key: value for key, value in config.items() if key.startswith(f"{name}:")}
+            config = {key: value for key, value in config.items() if has_prefix(key, name)}
         arguments: dict[str, Any] = {**values}
         return cls.of_stack(config, secret_keys, name, arguments)
 

@@ -24,9 +24,14 @@ def belongs_to_project(key: str, own: str, settings: Collection[str]) -> bool:
     Another project's key is, if it has the name of one of the `settings`, or if the name of the project is nearly ours.
     """
     project, _, name = key.partition(":")
-    if _letters(project) in (_letters(own), _letters(PROJECT)):
+    if has_prefix(key, own) or has_prefix(key, PROJECT):
         return True
     return not _PROVIDERS.fullmatch(project) and _letters(name) in map(_letters, settings)
+
+
+def has_prefix(key: str, prefix: str) -> bool:
+    """Return whether a full key begins with a prefix, but for case and punctuation."""
+    return _letters(key.partition(":")[0]) == _letters(prefix)
 
 
 def unknown_key(key: str, value: str, settings: Collection[str]) -> Problem:

@@ -96,6 +96,9 @@ def test_values_in_code_are_on_top_of_the_configuration(config):
     settings = Settings.from_config(client_replicas=1, log_level=None)
     assert (settings.log_level, settings.client_replicas) == ("warn", 1)
     assert Settings.from_config("west").log_level == "info"
+    config["consul_cluster:logJson"] = "true"
+    with pytest.raises(SettingsError, match="Did you mean consul-cluster:logJson"):
+        Settings.from_config(client_replicas=1)
 
 
 def test_messages_have_the_spelling_that_the_user_wrote(config):
