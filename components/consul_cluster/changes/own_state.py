@@ -17,7 +17,7 @@ from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.mocks import is_mocked
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.provider_config import provider_config
-from consul_cluster.engine.stack import State
+from consul_cluster.engine.stack import State, this_run
 from consul_cluster.settings.placeholders import PLACEHOLDER
 
 _STACK = "pulumi:pulumi:Stack"
@@ -60,8 +60,7 @@ def claim_namespace(naming: Naming, opts: pulumi.ResourceOptions, *, creates: bo
     config = result_of(provider_config(opts))
     if config is None or is_mocked() or PLACEHOLDER.search(naming.namespace):
         return
-    # With the Automation API, one process runs several programs.
-    place = (pulumi.runtime.get_root_resource(), naming.namespace, *sorted(config.items()))
+    place = (this_run(), naming.namespace, *sorted(config.items()))
     for other, other_creates in _claims[place].items():
         if other == naming.name or (creates and other_creates):
             raise pulumi.RunError(

@@ -2,7 +2,7 @@
 
 import os
 import time
-from collections.abc import Mapping
+from collections.abc import Hashable, Mapping
 from typing import Any
 
 import pulumi
@@ -19,8 +19,8 @@ _READ_STATE = "pulumi:pulumi:readStackResourceOutputs"
 _READS = 20
 _READ_INTERVAL_SECONDS = 0.1
 
-# Pulumi's variable for the option --refresh. `make preview` sets it to false, because it has no cluster.
-_REFRESH = "PULUMI_OPTION_REFRESH"
+REFRESH_VARIABLE = "PULUMI_OPTION_REFRESH"
+"""Pulumi's variable for the option --refresh. `consul-cluster preview` sets it to false if it has no cluster."""
 
 State = Mapping[str, Any]
 """The outputs of each resource, by URN."""
@@ -46,6 +46,11 @@ def stack_name() -> str:
     return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
 
 
+def this_run() -> Hashable:
+    """Return what stands for this run of the program. With the Automation API, one process has several."""
+    return pulumi.runtime.get_root_resource()
+
+
 def stack_config() -> tuple[dict[str, Any], list[str]]:
     """Return the stack's whole configuration, and the keys of its secrets. `pulumi.Config` cannot list keys."""
     config = {**get_config_env(), **CONFIG.get()}
@@ -68,4 +73,4 @@ def read_state(reads: int = _READS) -> State:
 
 def is_connected() -> bool:
     """Return whether the program may read from Kubernetes. A unit test must not reach its author's cluster."""
-    return not is_mocked() and not (pulumi.runtime.is_dry_run() and os.environ.get(_REFRESH) == "false")
+    return not is_mocked() and not (pulumi.runtime.is_dry_run() and os.environ.get(REFRESH_VARIABLE) == "false")

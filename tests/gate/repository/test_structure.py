@@ -12,7 +12,7 @@ from consul_cluster.settings import CoreSettings
 from tests.support.stack import PROJECT_DIR
 
 PACKAGE = PROJECT_DIR / "components" / "consul_cluster"
-OUTSIDE_THE_CORE = {"addons", "operations", "all_settings.py", "__init__.py"}
+OUTSIDE_THE_CORE = {"addons", "operations", "policy", "all_settings.py", "args.py", "__init__.py"}
 
 
 def test_the_core_names_no_add_on() -> None:

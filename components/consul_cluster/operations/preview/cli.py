@@ -11,6 +11,7 @@ from typing import Annotated, Any
 
 import typer
 
+from consul_cluster.engine.stack import REFRESH_VARIABLE
 from consul_cluster.operations.options import Stack
 from consul_cluster.operations.preview import events, formatting
 from consul_cluster.operations.preview.stacks import Target, target
@@ -20,7 +21,7 @@ PACK = Path(__file__).parents[2] / "policy" / "pack"
 
 # The cluster of the shell, or that of the pod in which this runs, may be another one than the stack's. The component
 # reads the last variable too.
-_WITHOUT_CLUSTER = {"KUBECONFIG": os.devnull, "KUBERNETES_SERVICE_HOST": "", "PULUMI_OPTION_REFRESH": "false"}
+_WITHOUT_CLUSTER = {"KUBECONFIG": os.devnull, "KUBERNETES_SERVICE_HOST": "", REFRESH_VARIABLE: "false"}
 
 
 def preview(
