@@ -139,5 +139,5 @@ def test_an_unknown_stack_fails_with_one_error(stack: Stack) -> None:
     assert result.returncode == 1
     assert result.stderr == (
         "error: There is no stack staging: neither in the backend nor as Pulumi.staging.yaml. "
-        "There are settings for: dev, prod. Say which: make preview STACK=…\n"
+        "There are settings for: dev, prod\n"
     )

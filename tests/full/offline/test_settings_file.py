@@ -159,5 +159,6 @@ def test_the_name_may_include_the_organization(stack: Stack, new: dict[str, str]
     assert settings_in(make_preview(stack, new, name="organization/test").stdout) == {"domain": "consul"}
     refused = make_preview(stack, {}, name="another/test")
     assert refused.stderr == (
-        "error: pulumi stack export --stack another/test failed: error: organization name must be 'organization'\n"
+        "error: pulumi stack export --stack another/test --non-interactive failed: "
+        "error: organization name must be 'organization'\n"
     )

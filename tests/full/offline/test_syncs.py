@@ -195,7 +195,8 @@ def test_the_rules_follow_their_config_map_and_a_large_namespace_hinders_no_othe
         ]
 
     both = dict.fromkeys(("client_namespaces", "mesh_namespaces"), (namespace, f"{namespace}-large"))
-    settings = development(**both, register_pods=True, team_rules=True, service_logins=[f"{namespace}/db"])
+    owners = [f"{namespace}/{name}" for name in ("db", "web", "other")]
+    settings = development(**both, register_pods=True, team_rules=True, service_logins=owners)
     kubernetes.apply(f"{namespace}-large", *(rules(name) | {"data": {"a": " " * 900_000}} for name in "abcde"))
     with run(rules_sync_program(settings), settings) as sync:
         kubernetes.apply(namespace, rules("own", allowing("db", "web")))
