@@ -2,35 +2,14 @@
 
 import copy
 import json
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Any
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.policy import (
-    acls,
-    disruption,
-    exposure,
-    pinned_images,
-    plain_text,
-    protected_ca,
-    sound_quorum,
-    tls_verification,
-)
-from consul_cluster.policy.resources import Resource, Violation
+from consul_cluster.policy.resources import Resource
+from consul_cluster.policy.rules import RULES
 from consul_cluster.policy.values import Secret
-
-CHECKS: Sequence[Callable[[Sequence[Resource]], Iterator[Violation]]] = (
-    exposure.exposed_ui,
-    sound_quorum.unsound_quorum,
-    tls_verification.unverified_tls,
-    acls.unenforced_acls,
-    plain_text.plain_text_secrets,
-    plain_text.generated_passwords,
-    pinned_images.unpinned_images,
-    disruption.missing_budget_or_spread,
-    protected_ca.unprotected_resources,
-)
 
 LABELS = {
     "app.kubernetes.io/name": "consul",
@@ -61,7 +40,7 @@ def declared(kind: str, name: str, *, namespace: str = "consul", **properties: A
 
 def messages(stack: Sequence[Resource]) -> list[str]:
     """Return the messages of all checks."""
-    return [str(violation) for check in CHECKS for violation in check(stack)]
+    return [str(violation) for rule in RULES for violation in rule.check(stack)]
 
 
 def valid_cluster() -> dict[str, Resource]:

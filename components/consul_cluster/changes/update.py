@@ -53,8 +53,6 @@ class Update:
     """The types of the cluster's resources, such as `kubernetes:core/v1:Service`."""
     protects_keys: bool = False
     """Whether Pulumi must not delete or replace the keys in use: in production, and with the option `protect`."""
-    protects_data: bool = False
-    """Whether Pulumi must not delete or replace the servers, their volumes and their namespace."""
     record: Mapping[str, Any] = field(default_factory=dict[str, Any])
     """What the next update needs to know, except fingerprints and accessor IDs, which are outputs."""
     generations: Mapping[str, list[int]] = field(default_factory=dict[str, list[int]])
@@ -96,6 +94,11 @@ class Update:
     def starts_over(self) -> bool:
         """Return whether this update may replace the servers and their volumes: no earlier attempt was ever healthy."""
         return self.attempt > 1 and not self.healthy
+
+    @property
+    def protects_data(self) -> bool:
+        """Return whether Pulumi must not delete or replace the servers, their volumes and their namespace."""
+        return self.protects_keys and not self.starts_over
 
     @property
     def creates(self) -> bool:
@@ -157,7 +160,6 @@ def update_of(
         storage_class=last.values.get("storageClass") or (_assigned_class(naming, last, state) if healthy else ""),
         types=frozenset(qualified_type(urn).rpartition("$")[2] for urn in state),
         protects_keys=settings.production or protected,
-        protects_data=(settings.production or protected) and not starts_over,
         record={
             **declared,
             SERVER_SETTINGS: server_settings(settings),

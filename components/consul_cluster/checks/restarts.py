@@ -6,6 +6,7 @@ from typing import Any, cast
 import pulumi
 
 from consul_cluster.basics.identity import REAPPLIED_ANNOTATION, RESTARTS
+from consul_cluster.basics.naming import Naming
 from consul_cluster.changes.interrupted import WORKLOAD_TYPES
 from consul_cluster.checks.plan import Plan
 from consul_cluster.engine.hooks import hooked, resource_hook
@@ -71,7 +72,7 @@ def restart_line(
     name: str, fields: Mapping[str, Sequence[str]], changed: Collection[str], settings: CoreSettings
 ) -> str:
     """Return the line for the `fields` that change in each workload, and the keys of the `changed` settings. Pure."""
-    agents = {name: "the servers", f"{name}-client": "the clients"}
+    agents = {name: "the servers", Naming(name, settings.namespace).clients: "the clients"}
     pods = [*(agents[agent] for agent in agents if agent in fields), *sorted(fields.keys() - agents.keys())]
     rolling = [entry.key for entry in settings.entries() if entry.setting.change.restarts_agents]
     causes = [key for key in changed if not fields.keys() & agents or key in rolling]

@@ -11,6 +11,7 @@ from consul_cluster.basics.kubectl import Kubectl, Object, answer
 from consul_cluster.basics.naming import Naming
 from consul_cluster.jobs.preflight import STUCK_FILE
 from consul_cluster.kubernetes.pod_state import crash, pod_state
+from consul_cluster.live.findings import by_name
 
 _SECONDS = 2
 _LOOKS = 60
@@ -21,7 +22,7 @@ def stuck_servers(servers: Sequence[str], objects: Sequence[Object]) -> Iterator
 
     The last server may crash, because a rolling update begins with it, and may repair it.
     """
-    pods = {found["metadata"]["name"]: found for found in objects if found["kind"] == "Pod"}
+    pods = by_name(objects, "Pod")
     for name in (name for name in servers if name in pods):
         pod = pods[name]
         containers = pod["status"].get("containerStatuses", ())

@@ -12,7 +12,7 @@ from consul_cluster.policy import (
 )
 from consul_cluster.policy.registration import Rule, serve
 
-_RULES = [
+RULES = [
     Rule(
         "no-exposed-ui",
         "In production, only named peers inside the Kubernetes cluster can reach Consul's agents and their UI.",
@@ -65,4 +65,4 @@ _RULES = [
 
 def serve_rules() -> None:
     """Serve the rules to the engine until it ends."""
-    serve("consul-cluster", _RULES)
+    serve("consul-cluster", RULES)

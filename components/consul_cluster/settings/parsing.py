@@ -188,7 +188,8 @@ class ParsedSettings(SettingsModel):
 
     @classmethod
     def _python_keys(cls, arguments: Collection[str]) -> set[str]:
-        return {cls._keys().get(name, name) for name in arguments}
+        keys = cls._keys()
+        return {keys.get(name, name) for name in arguments}
 
     @classmethod
     def parse(
@@ -207,7 +208,7 @@ class ParsedSettings(SettingsModel):
         entries = {entry.key: entry for entry in cls.entries()}
         arguments = {name: value for name, value in (arguments or {}).items() if value is not None}
         in_python = cls._python_keys(arguments)
-        values = {key: _decoded(config[key], entries[key]) for key in entries if key in config.keys() - in_python}
+        values = {key: _decoded(config[key], entries[key]) for key in entries if key in config and key not in in_python}
         given = {key: value for key, value in values.items() if value is not _BLANK}
         problems = [cls._unknown_key(key, text) for key, text in config.items() if key not in entries]
         if secret_keys is not None:
