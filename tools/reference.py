@@ -16,12 +16,12 @@ from typing import Any
 import yaml
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.changes.live_refusals import LIVE_REFUSALS
-from consul_cluster.changes.refusals import REFUSALS
 from consul_cluster.outputs import OutputSpec, output_specs
 from consul_cluster.settings import Entry
 from consul_cluster.settings.cluster_settings import ClusterSettings
 from consul_cluster.settings.topic import Topic
+from consul_cluster.update.rules.changes import REFUSALS
+from consul_cluster.update.rules.live_refusals import LIVE_REFUSALS
 from tools.argument_types import ARGS, args_module
 
 CONTRACT = "docs/reference/outputs-contract.json"

@@ -11,23 +11,23 @@ from consul_cluster import phases
 from consul_cluster.addons.all_add_ons import AddOns
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.changes.own_state import claim_namespace
-from consul_cluster.changes.running_outputs import RunningOutputs, keep_outputs
-from consul_cluster.changes.unknown_settings import with_last_values
-from consul_cluster.checks.facts import Facts, observe
-from consul_cluster.checks.plan import Plan, decide
-from consul_cluster.checks.restarts import Restarts
 from consul_cluster.engine.failures import Failure, fail_with_children
 from consul_cluster.engine.order import Steps
 from consul_cluster.engine.output_values import result_of, value_of
 from consul_cluster.engine.secret_settings import component_inputs, hide, hiding
 from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.unknown_values import masked_output, masking, names_a_placeholder
-from consul_cluster.jobs.evidence import require_agents
-from consul_cluster.kubernetes.namespace import refuse_takeover
 from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, Parts, output_values, running_values
+from consul_cluster.resources.jobs.evidence import require_agents
+from consul_cluster.resources.namespace import refuse_takeover
 from consul_cluster.settings import SettingsError
 from consul_cluster.settings.placeholders import needed
+from consul_cluster.update.decide import Plan, decide
+from consul_cluster.update.hooks.restarts import Restarts
+from consul_cluster.update.observe import Facts, observe
+from consul_cluster.update.own_state import claim_namespace
+from consul_cluster.update.running_outputs import RunningOutputs, keep_outputs
+from consul_cluster.update.unknown_settings import with_last_values
 
 
 class ConsulCluster(pulumi.ComponentResource, Outputs):

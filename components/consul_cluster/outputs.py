@@ -16,20 +16,20 @@ from pulumi_kubernetes.core.v1 import Service
 from pulumi_kubernetes.core.v1.outputs import ServiceSpec
 from pydantic.alias_generators import to_camel
 
-from consul_cluster.agents.agent_files import AgentFiles
 from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.record import SECRET_KEYS
-from consul_cluster.changes.running_outputs import DECLARED, Candidate, RunningOutputs
-from consul_cluster.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
-from consul_cluster.consul.agent_config import HTTPS_PORT, render
-from consul_cluster.consul.outside_agents import outside_config
 from consul_cluster.engine.mocks import is_mocked
-from consul_cluster.jobs.evidence import Evidence
-from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.network.services import coredns_block, dns_host
-from consul_cluster.trust.authority import AgentCertificates, Authority
-from consul_cluster.trust.keys import Keys
+from consul_cluster.resources.agents.secrets_and_config_maps import AgentFiles
+from consul_cluster.resources.consul.acl_tokens import MANAGEMENT, METRICS, access_token, outside_token, service_tokens
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT, render
+from consul_cluster.resources.consul.outside_agents import outside_config
+from consul_cluster.resources.jobs.evidence import Evidence
+from consul_cluster.resources.kubernetes.cluster import Cluster
+from consul_cluster.resources.network.services import coredns_block, dns_host
+from consul_cluster.resources.trust.authority import AgentCertificates, Authority
+from consul_cluster.resources.trust.keys import Keys
+from consul_cluster.state.record import SECRET_KEYS
+from consul_cluster.update.running_outputs import DECLARED, Candidate, RunningOutputs
 
 
 @dataclass(frozen=True)

@@ -9,7 +9,10 @@ from pulumi_kubernetes.apps.v1 import StatefulSet
 from pulumi_kubernetes.batch.v1 import Job
 from pulumi_kubernetes.core.v1 import Service
 
-from consul_cluster.agents.agent_files import (
+from consul_cluster.engine.failures import Failure
+from consul_cluster.engine.order import Steps, known_after
+from consul_cluster.outputs import Parts
+from consul_cluster.resources.agents.secrets_and_config_maps import (
     AgentFiles,
     create_agent_config,
     create_agent_files,
@@ -18,40 +21,37 @@ from consul_cluster.agents.agent_files import (
     fill_secrets,
     mark_formed,
 )
-from consul_cluster.agents.stateful_sets import agent_specs, create_clients, create_servers
-from consul_cluster.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
-from consul_cluster.changes.guard import create_guard, mark_healthy
-from consul_cluster.changes.record import USED_ADD_ONS, Accessors
-from consul_cluster.checks.plan import Plan
-from consul_cluster.checks.servers_guard import ServersGuard
-from consul_cluster.consul.acl_tokens import Token, all_tokens
-from consul_cluster.contribution import Contribution, workload_names
-from consul_cluster.engine.failures import Failure
-from consul_cluster.engine.order import Steps, known_after
-from consul_cluster.jobs.acl_job import create_acl_job
-from consul_cluster.jobs.evidence import Evidence, gather_evidence, has_host, has_hostname, has_succeeded
-from consul_cluster.jobs.health_check import Expected, create_health_check, expect
-from consul_cluster.jobs.logout import create_logout
-from consul_cluster.jobs.preflight import create_preflight
-from consul_cluster.kubernetes.annotations import revision
-from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.kubernetes.disruption_budgets import create_disruption_budgets
-from consul_cluster.kubernetes.lock import create_lock, create_lock_policy
-from consul_cluster.kubernetes.namespace import create_namespace, not_replaced, refuse_unknown
-from consul_cluster.kubernetes.priority_class import create_priority_class
-from consul_cluster.kubernetes.protection import protected
-from consul_cluster.kubernetes.service_accounts import create_service_accounts
-from consul_cluster.live.retention import retain_volumes
-from consul_cluster.network.policies import create_network_policies
-from consul_cluster.network.services import Services, create_dns_service, create_services
-from consul_cluster.network.ui_access import announce_ui
-from consul_cluster.network.ui_ingress import create_ui_ingress
-from consul_cluster.network.ui_route import create_gke_health_check, create_ui_route
-from consul_cluster.outputs import Parts
-from consul_cluster.storage import Storage, create_storage
-from consul_cluster.trust.authority import AgentCertificates, Authority
-from consul_cluster.trust.cert_manager import try_issuers
-from consul_cluster.trust.keys import Keys, create_keys
+from consul_cluster.resources.agents.stateful_sets import agent_specs, create_clients, create_servers
+from consul_cluster.resources.agents.token_secrets import Acl, create_acl, declared_accessors, fill_tokens
+from consul_cluster.resources.consul.acl_tokens import Token, all_tokens
+from consul_cluster.resources.contribution import Contribution, workload_names
+from consul_cluster.resources.disruption_budgets import create_disruption_budgets
+from consul_cluster.resources.jobs.acl_job import create_acl_job
+from consul_cluster.resources.jobs.evidence import Evidence, gather_evidence, has_host, has_hostname, has_succeeded
+from consul_cluster.resources.jobs.health_check import Expected, create_health_check, expect
+from consul_cluster.resources.jobs.logout import create_logout
+from consul_cluster.resources.jobs.preflight import create_preflight
+from consul_cluster.resources.kubernetes.annotations import revision
+from consul_cluster.resources.kubernetes.cluster import Cluster
+from consul_cluster.resources.kubernetes.protection import protected
+from consul_cluster.resources.lock import create_lock, create_lock_policy
+from consul_cluster.resources.namespace import create_namespace, not_replaced, refuse_unknown
+from consul_cluster.resources.network.policies import create_network_policies
+from consul_cluster.resources.network.services import Services, create_dns_service, create_services
+from consul_cluster.resources.network.ui_access import announce_ui
+from consul_cluster.resources.network.ui_ingress import create_ui_ingress
+from consul_cluster.resources.network.ui_route import create_gke_health_check, create_ui_route
+from consul_cluster.resources.priority_class import create_priority_class
+from consul_cluster.resources.service_accounts import create_service_accounts
+from consul_cluster.resources.trust.authority import AgentCertificates, Authority
+from consul_cluster.resources.trust.cert_manager import try_issuers
+from consul_cluster.resources.trust.keys import Keys, create_keys
+from consul_cluster.resources.volumes import Storage, create_storage
+from consul_cluster.state.record import USED_ADD_ONS, Accessors
+from consul_cluster.update.decide import Plan
+from consul_cluster.update.hooks.guard import create_guard, mark_healthy
+from consul_cluster.update.hooks.servers_guard import ServersGuard
+from consul_cluster.update.live.retention import retain_volumes
 
 
 @dataclass(frozen=True)

@@ -3,9 +3,9 @@
 from consul_cluster.addons.all_add_ons import AddOns
 from consul_cluster.addons.monitoring.alerts import alert_rules
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.consul.merged_config import agent_configs, refused_configs
+from consul_cluster.resources.consul.acl_tokens import all_tokens
+from consul_cluster.resources.consul.merged_config import agent_configs, refused_configs
+from consul_cluster.state.update import Update
 
 _NAMING = Naming("consul", "consul")
 

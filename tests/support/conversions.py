@@ -4,8 +4,8 @@ from typing import Any
 
 import yaml
 
-from consul_cluster.operations.convert.conversion import converted
-from consul_cluster.operations.convert.outcomes import report
+from consul_cluster.cli.convert.conversion import converted
+from consul_cluster.cli.convert.outcomes import report
 
 
 class Converted:

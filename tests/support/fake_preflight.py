@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping
 from pathlib import Path
 
-from consul_cluster.jobs import SCRIPTS
+from consul_cluster.resources.jobs import SCRIPTS
 from consul_cluster.settings import MOST_SERVERS
 from tests.support.autopilot import autopilot_server, autopilot_state, fake_curl
 from tests.support.image import functions_of, run_in_image

@@ -13,7 +13,7 @@ from pulumi.runtime.proto.callback_pb2 import Callback
 from consul_cluster import ConsulCluster
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.consul.agent_config import address_config, render
+from consul_cluster.resources.consul.agent_config import address_config, render
 
 # Outputs that the mock providers compute. All other outputs are the inputs.
 PASSWORD = "p" * 64

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import cache
 from pathlib import Path
 
-from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, read_program
+from consul_cluster.resources.kubernetes.scripts import IMAGE_PROGRAMS, read_program
 from tests.support.scripts import write_program
 from tools import toolchain
 from tools.toolchain import consul_archive

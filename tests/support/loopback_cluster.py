@@ -15,10 +15,10 @@ from uuid import uuid4
 import httpx
 from cryptography import x509
 
-from consul_cluster.agents import SCRIPTS
 from consul_cluster.basics.fingerprint import fingerprint
-from consul_cluster.consul.acl_tokens import GENERATION_META
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.agents import SCRIPTS
+from consul_cluster.resources.consul.acl_tokens import GENERATION_META
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.image import image_path, run_in_image
 from tests.support.own_ca import ca, key_usage

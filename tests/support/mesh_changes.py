@@ -3,7 +3,7 @@
 import re
 from ipaddress import IPv4Address
 
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT
 from tests.support.consul import Consul, server_names, wait_for
 from tests.support.faults import Scene, killed
 

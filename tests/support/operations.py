@@ -13,7 +13,7 @@ import yaml
 
 from tests.support.stack import PROJECT_DIR, Stack
 
-_COMMAND = (sys.executable, "-m", "consul_cluster.operations")
+_COMMAND = (sys.executable, "-m", "consul_cluster.cli")
 
 
 def consul_cluster(stack: Stack, *arguments: str | Path, check: bool | None = True) -> str:

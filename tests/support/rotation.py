@@ -9,11 +9,11 @@ import pytest
 import typer
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.operations.recorded_clusters import RecordedCluster
-from consul_cluster.operations.rotation import steps
-from consul_cluster.operations.rotation.steps import Target
-from consul_cluster.operations.server import Server
-from consul_cluster.operations.terminal import OperationError, TerminalError
+from consul_cluster.cli.recorded_clusters import RecordedCluster
+from consul_cluster.cli.rotation import steps
+from consul_cluster.cli.rotation.steps import Target
+from consul_cluster.cli.server import Server
+from consul_cluster.cli.terminal import OperationError, TerminalError
 from consul_cluster.settings.generations import KEY_SETTINGS
 from tests.support.graph import development
 

@@ -4,8 +4,8 @@ import base64
 from typing import Any
 
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import all_tokens
-from consul_cluster.trust.keys import gossip_key
+from consul_cluster.resources.consul.acl_tokens import all_tokens
+from consul_cluster.resources.trust.keys import gossip_key
 from tests.support.graph import development
 
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from rich.console import Console
 
-from consul_cluster.agents.stateful_sets import PRODUCTION_WATCH_SECONDS
+from consul_cluster.resources.agents.stateful_sets import PRODUCTION_WATCH_SECONDS
 from tests.support.consul import Consul, wait_for
 from tests.support.manifests import deployed
 from tests.support.settings import E2E_DEVELOPMENT, E2E_PRODUCTION

@@ -10,7 +10,7 @@ from statistics import mean
 
 from rich.console import Console
 
-from consul_cluster.agents.memory import NEED_METRICS
+from consul_cluster.resources.agents.memory import NEED_METRICS
 from tests.support.applications import account, application, instances, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.mesh import prepare, with_mesh

@@ -16,7 +16,7 @@ from google.protobuf.empty_pb2 import Empty
 from google.protobuf.struct_pb2 import Struct, Value
 from google.protobuf.unknown_fields import UnknownFieldSet
 
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT
 
 _METHOD = "/envoy.service.discovery.v3.AggregatedDiscoveryService/DeltaAggregatedResources"
 _CLUSTERS, _ENDPOINTS, _LISTENERS = (

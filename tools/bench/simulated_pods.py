@@ -17,7 +17,7 @@ from functools import cache
 from itertools import count
 from typing import Any
 
-from consul_cluster.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
 from tools.bench.simulated_envoy import LOST_SECONDS, Proxy, follow, notice_lost_servers
 
 RECONNECT_SECONDS = 20

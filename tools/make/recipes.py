@@ -152,7 +152,7 @@ def preview(given: Variables, *options: str) -> None:
     if shell.get("PULUMI_BACKEND_URL") == f"file://{given.state}" and _is_logged_in(shell):
         del shell["PULUMI_BACKEND_URL"]
     refresh = ["--refresh"] if given.cluster == "current" else []
-    _become(replace(given, environment=shell), "consul_cluster.operations", "preview", given.stack, *refresh, *options)
+    _become(replace(given, environment=shell), "consul_cluster.cli", "preview", given.stack, *refresh, *options)
 
 
 def _is_logged_in(shell: dict[str, str]) -> bool:

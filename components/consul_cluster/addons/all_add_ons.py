@@ -21,12 +21,12 @@ from consul_cluster.addons.team_rules.add_on import TeamRules
 from consul_cluster.addons.vault_ca.add_on import VaultAsCa
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import Contribution, combined
 from consul_cluster.engine.failures import Failure
-from consul_cluster.kubernetes.cluster import Cluster
-from consul_cluster.kubernetes.references import public_values
 from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.resources.contribution import Contribution, combined
+from consul_cluster.resources.kubernetes.cluster import Cluster
+from consul_cluster.resources.kubernetes.references import public_values
+from consul_cluster.state.update import Update
 
 ADD_ONS: tuple[type[AddOn], ...] = (
     ConfigEntries,

@@ -7,11 +7,11 @@ from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import Contribution
 from consul_cluster.engine.failures import Failure
-from consul_cluster.kubernetes.cluster import Cluster
 from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.cluster import Cluster
+from consul_cluster.state.update import Update
 
 
 @dataclass(frozen=True)

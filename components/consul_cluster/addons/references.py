@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from consul_cluster.basics.identity import DNS_NAMESPACE
-from consul_cluster.kubernetes.references import Reference, Values, pull_secrets
+from consul_cluster.resources.kubernetes.references import Reference, Values, pull_secrets
 
 
 def add_on_references(values: Values, namespace: str) -> Iterator[Reference]:

@@ -57,7 +57,7 @@ REVISION_ANNOTATION = f"{PROJECT}/revision"
 """The annotation of each StatefulSet, DaemonSet and Deployment with the hash of its declared spec."""
 
 REAPPLIED_ANNOTATION = f"{PROJECT}/reapplied"
-"""The annotation of a workload whose declaration an update had to apply again: changes/interrupted.py."""
+"""The annotation of a workload whose declaration an update had to apply again: update/interrupted.py."""
 
 RESTARTS = "This update restarts"
 """The beginning of the line in which a preview names the pods that restart."""

@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, SERF_LAN_PORT, SERVER_RPC_PORT
 
 from .clusters import DeclaredCluster, clusters
 from .networks import open_networks

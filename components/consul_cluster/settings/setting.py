@@ -82,7 +82,7 @@ ROLLING_UPDATE = rolling("rolling update")
 
 
 def guarded(effect: str, *, restarts_servers: bool = False) -> Change:
-    """Return a change that is refused in some cases, by a rule in consul_cluster.changes.refusals."""
+    """Return a change that is refused in some cases, by a rule in consul_cluster.update.rules.changes."""
     return Change(effect, recorded=True, restarts_servers=restarts_servers)
 
 

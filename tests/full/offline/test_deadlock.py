@@ -11,9 +11,9 @@ from uuid import uuid4
 import httpx
 import pytest
 
-from consul_cluster.agents import SCRIPTS
 from consul_cluster.basics.image_references import tag_version
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.agents import SCRIPTS
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent
 from tools import toolchain

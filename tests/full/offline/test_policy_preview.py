@@ -17,7 +17,7 @@ from tests.support.stack import PROJECT_DIR, WITHOUT_CLUSTER, Stack
 def previewed(stack: Stack, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run the command behind `make preview` with the backend and the passphrase of a stack."""
     return subprocess.run(
-        [sys.executable, "-m", "consul_cluster.operations", "preview", *arguments],
+        [sys.executable, "-m", "consul_cluster.cli", "preview", *arguments],
         cwd=PROJECT_DIR,
         env=stack.environment,
         capture_output=True,

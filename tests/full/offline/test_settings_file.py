@@ -64,7 +64,7 @@ def make_preview(
         [
             sys.executable,
             "-m",
-            "consul_cluster.operations",
+            "consul_cluster.cli",
             "preview",
             name,
             "--project",

@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from consul_cluster.agents.pod_template import STOP_SECONDS
+from consul_cluster.resources.agents.pod_template import STOP_SECONDS
 from tests.support import processes
 from tests.support.consul import Consul, wait_for
 from tests.support.installed_package import build_wheel, install, write_project

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from consul_cluster.consul import agent_config
-from consul_cluster.consul.outside_agents import outside_config
-from consul_cluster.trust.keys import gossip_key
+from consul_cluster.resources.consul import agent_config
+from consul_cluster.resources.consul.outside_agents import outside_config
+from consul_cluster.resources.trust.keys import gossip_key
 from tests.support.add_ons import added, configs_of
 from tests.support.graph import development
 from tools import toolchain

@@ -11,8 +11,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import read_program, shell
+from consul_cluster.resources.agents import SCRIPTS
+from consul_cluster.resources.kubernetes.scripts import read_program, shell
 from tests.support.add_ons import added
 from tests.support.consul import wait_for
 from tests.support.graph import development

@@ -7,14 +7,14 @@ from uuid import uuid4
 
 import pytest
 
-from consul_cluster.consul.acl_tokens import (
+from consul_cluster.resources.consul.acl_tokens import (
     ACCESS_POLICY_PREFIX,
     DESCRIPTION_PREFIX,
     INITIAL_MANAGEMENT,
     LOGIN_DESCRIPTION,
 )
-from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.jobs import SCRIPTS
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.loopback_cluster import TOKEN, LoopbackCluster, loopback_cluster
 
 DONE = (0, "")

@@ -15,8 +15,8 @@ from consul_cluster.addons.config_entries.names import KINDS
 from consul_cluster.addons.config_entries.stack_entries import entries_file
 from consul_cluster.addons.team_rules.team_services import TEAM_MARK
 from consul_cluster.basics.identity import MARK
-from consul_cluster.consul.acl_tokens import STEP_REFUSED
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.consul.acl_tokens import STEP_REFUSED
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.parsed_settings import parse
 from tests.support.scripts import write_program

@@ -5,11 +5,11 @@ import time
 
 import pytest
 
-from consul_cluster.agents.memory import NEED_METRICS
 from consul_cluster.basics.fingerprint import fingerprint
-from consul_cluster.consul.acl_tokens import GENERATION_META
-from consul_cluster.jobs import SCRIPTS
-from consul_cluster.kubernetes.scripts import IMAGE_PROGRAMS, shell
+from consul_cluster.resources.agents.memory import NEED_METRICS
+from consul_cluster.resources.consul.acl_tokens import GENERATION_META
+from consul_cluster.resources.jobs import SCRIPTS
+from consul_cluster.resources.kubernetes.scripts import IMAGE_PROGRAMS, shell
 from tests.support.consul import wait_for
 from tests.support.loopback_cluster import CLIENT_SERVICE, LoopbackCluster, gossip_key, loopback_cluster
 

@@ -9,8 +9,8 @@ import pytest
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-from consul_cluster.consul.acl_tokens import LOGIN_DESCRIPTION
-from consul_cluster.jobs import SCRIPTS
+from consul_cluster.resources.consul.acl_tokens import LOGIN_DESCRIPTION
+from consul_cluster.resources.jobs import SCRIPTS
 from tests.support.dev_agent import DevAgent, dev_agent
 from tests.support.image import functions_of
 

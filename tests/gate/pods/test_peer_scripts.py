@@ -17,8 +17,8 @@ from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import queries_file
 from consul_cluster.basics.identity import MARK
 from consul_cluster.basics.image_references import tag_version
-from consul_cluster.consul.acl_tokens import STEP_REFUSED
-from consul_cluster.kubernetes.scripts import read_program, shell
+from consul_cluster.resources.consul.acl_tokens import STEP_REFUSED
+from consul_cluster.resources.kubernetes.scripts import read_program, shell
 from tests.support.add_ons import tokens_of
 from tests.support.consul import wait_for
 from tests.support.dev_agent import DevAgent, dev_agent

@@ -10,7 +10,7 @@ import pytest
 
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.names import OUTBOUND_PORT, SIDECAR_GROUP
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.image import image_command, image_path
 from tests.support.scripts import write_program
 from tools import toolchain

@@ -7,7 +7,7 @@ import pytest
 
 from consul_cluster.basics.identity import MARK, MARK_TEXT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.operations.snapshots.own_tokens import other_steps
+from consul_cluster.cli.snapshots.own_tokens import other_steps
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent
 from tools import toolchain

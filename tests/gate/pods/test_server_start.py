@@ -10,8 +10,8 @@ from pathlib import Path
 import httpx
 import pytest
 
-from consul_cluster.agents import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.agents import SCRIPTS
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent, in_background
 from tests.support.image import run_in_image

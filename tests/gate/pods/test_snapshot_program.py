@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from consul_cluster.addons.snapshots import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.loopback_cluster import loopback_cluster
 from tools import commands, toolchain
 

@@ -6,8 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from consul_cluster.addons.vault_ca.settings import VaultCa
-from consul_cluster.operations.snapshots.temporary_server import _RESTORE, registrations_in
-from consul_cluster.operations.terminal import OperationError
+from consul_cluster.cli.snapshots.temporary_server import _RESTORE, registrations_in
+from consul_cluster.cli.terminal import OperationError
 from tests.support.consul import wait_for
 from tests.support.dev_agent import dev_agent
 from tests.support.image import image_path, run_in_image

@@ -12,7 +12,7 @@ from consul_cluster.settings import CoreSettings
 from tests.support.stack import PROJECT_DIR
 
 PACKAGE = PROJECT_DIR / "components" / "consul_cluster"
-OUTSIDE_THE_CORE = {"addons", "operations", "policy", "all_settings.py", "args.py", "__init__.py"}
+OUTSIDE_THE_CORE = {"addons", "cli", "policy", "all_settings.py", "args.py", "__init__.py"}
 
 
 def test_the_core_names_no_add_on() -> None:
@@ -52,7 +52,7 @@ def test_a_python_that_is_too_old_gets_one_line() -> None:
 
 
 def test_the_command_starts_without_the_sdks_of_providers() -> None:
-    script = "import sys, consul_cluster.operations.cli; print([m for m in sys.modules if m.startswith('pulumi_')])"
+    script = "import sys, consul_cluster.cli.commands; print([m for m in sys.modules if m.startswith('pulumi_')])"
     assert subprocess.check_output([sys.executable, "-c", script], text=True) == "[]\n"
 
 

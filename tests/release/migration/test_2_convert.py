@@ -24,7 +24,7 @@ GATEWAY = [
 
 
 def converted(part):
-    command = [sys.executable, "-m", "consul_cluster.operations", "convert", "--namespace=shop", part]
+    command = [sys.executable, "-m", "consul_cluster.cli", "convert", "--namespace=shop", part]
     files = [*PROJECT_DIR.glob("examples/convert/*.yaml"), "-"]
     return subprocess.check_output([*command, *files], input=yaml.safe_dump_all(GATEWAY), text=True)
 

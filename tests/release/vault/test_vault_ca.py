@@ -16,7 +16,7 @@ from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.addons.vault_ca.vault_access import check_environment, trust
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
-from consul_cluster.kubernetes.scripts import read_program
+from consul_cluster.resources.kubernetes.scripts import read_program
 from tests.support.add_ons import added
 from tests.support.applications import account, application
 from tests.support.consul import Consul, server_names, wait_for

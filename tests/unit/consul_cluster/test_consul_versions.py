@@ -9,11 +9,11 @@ from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.naming import Naming
-from consul_cluster.checks.plan import decide
-from consul_cluster.consul.outside_agents import outside_config
-from consul_cluster.kubernetes.platform import Node, Platform
-from consul_cluster.kubernetes.platform_checks import local_images
+from consul_cluster.resources.consul.outside_agents import outside_config
+from consul_cluster.resources.kubernetes.platform import Node, Platform
 from consul_cluster.settings import SettingsError
+from consul_cluster.update.decide import decide
+from consul_cluster.update.rules.platform import local_images
 from tests.support.add_ons import added, config_problems, configs_of
 from tests.support.graph import development
 from tests.support.plans import facts_of, healthy_state, observed_plan

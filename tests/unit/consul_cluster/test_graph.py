@@ -7,11 +7,11 @@ import pulumi
 import pytest
 from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
-from consul_cluster.changes.record import recorded_settings
-from consul_cluster.checks.plan import decide
-from consul_cluster.kubernetes.platform import GKE_HEALTH_CHECKS, Platform
+from consul_cluster.resources.kubernetes.platform import GKE_HEALTH_CHECKS, Platform
+from consul_cluster.resources.trust.keys import gossip_key
 from consul_cluster.settings import SettingsError
-from consul_cluster.trust.keys import gossip_key
+from consul_cluster.state.record import recorded_settings
+from consul_cluster.update.decide import decide
 from tests.support.add_ons import tokens_of
 from tests.support.graph import PASSWORD, Inputs, Recorder, declare, development, in_state, production, stash
 from tests.support.plans import facts_of

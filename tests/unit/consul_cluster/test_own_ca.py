@@ -11,9 +11,9 @@ from pulumi.runtime.rpc import is_rpc_secret, unwrap_rpc_secret
 
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.naming import Naming
-from consul_cluster.trust import cert_manager
-from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
-from consul_cluster.trust.given_ca import GivenCa, given_cas
+from consul_cluster.resources.trust import cert_manager
+from consul_cluster.resources.trust.dns_names import client_dns_names, server_dns_names
+from consul_cluster.resources.trust.given_ca import GivenCa, given_cas
 from tests.support import graph
 from tests.support.graph import Inputs, Recorder, declare, development, production, stash
 from tests.support.own_ca import DAY, NOW, ca, chained, own_ca

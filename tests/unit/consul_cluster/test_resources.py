@@ -57,7 +57,7 @@ def snapshot(snapshot: SnapshotAssertion) -> SnapshotAssertion:
 @pytest.fixture(autouse=True)
 def _accepted_issuer(monkeypatch: pytest.MonkeyPatch) -> None:
     """Skip the check of the issuer's certificate: the mock issuer returns no real one."""
-    monkeypatch.setattr("consul_cluster.trust.cert_manager.trial_problem", lambda *_: "")
+    monkeypatch.setattr("consul_cluster.resources.trust.cert_manager.trial_problem", lambda *_: "")
 
 
 def readable(value, key=""):

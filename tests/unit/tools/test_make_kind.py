@@ -157,8 +157,6 @@ def test_ctrl_c_waits_for_pulumi_and_ends_with_a_message(checkout: Path) -> None
 
 
 def test_preview_passes_its_variables_on(checkout: Path) -> None:
-    assert make(checkout, "preview", "devcluster").endswith("consul_cluster.operations preview dev [users]\n")
+    assert make(checkout, "preview", "devcluster").endswith("consul_cluster.cli preview dev [users]\n")
     calls = make(checkout, "preview", "current", STACK="prod", COMMENT="new.md", APPROVED="old.md")
-    assert calls.endswith(
-        "consul_cluster.operations preview prod --refresh --comment new.md --approved old.md [users]\n"
-    )
+    assert calls.endswith("consul_cluster.cli preview prod --refresh --comment new.md --approved old.md [users]\n")

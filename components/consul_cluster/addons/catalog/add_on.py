@@ -23,13 +23,20 @@ from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import READ, WRITE_SERVICES, Token
-from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.contribution import AclStep, Contribution
-from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, Connection, agent_pods, tcp, workload_pods
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.acl_tokens import READ, WRITE_SERVICES, Token
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.contribution import AclStep, Contribution
+from consul_cluster.resources.kubernetes.connections import (
+    ANYBODY,
+    KUBERNETES_API,
+    Connection,
+    agent_pods,
+    tcp,
+    workload_pods,
+)
 from consul_cluster.settings import PROJECT
+from consul_cluster.state.update import Update
 
 _NAME = "catalog"
 

@@ -7,7 +7,7 @@ from typing import Any, NamedTuple
 from consul_cluster.addons.catalog.annotation_rules import MESH, PORT, asks_for_mesh
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
-from consul_cluster.contribution import Inquiry, Question
+from consul_cluster.resources.contribution import Inquiry, Question
 from consul_cluster.settings import Problem
 
 _ANNOTATIONS = {PORT, MESH}

@@ -18,13 +18,13 @@ from consul_cluster.addons.catalog.service_rules import service_errors, service_
 from consul_cluster.addons.catalog.sidecar import Sidecar, registration_sidecar
 from consul_cluster.addons.syncs.program.name_owners import name_owners
 from consul_cluster.all_settings import Settings
-from consul_cluster.consul.agent_config import CA_CERTIFICATE
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.stack import is_connected
-from consul_cluster.kubernetes.platform import Api
-from consul_cluster.network.services import Services
+from consul_cluster.resources.consul.agent_config import CA_CERTIFICATE
+from consul_cluster.resources.kubernetes.platform import Api
+from consul_cluster.resources.network.services import Services
+from consul_cluster.resources.trust.authority import Authority
 from consul_cluster.settings import SettingsError
-from consul_cluster.trust.authority import Authority
 
 _ADMISSION_API = "admissionregistration.k8s.io/v1"
 

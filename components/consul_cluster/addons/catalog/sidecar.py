@@ -18,9 +18,9 @@ from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR, container
 from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
-from consul_cluster.kubernetes.scripts import shell, without_comments
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.kubernetes.pod import CONTAINER_SECURITY, USER, field_variables, requirements, variables
+from consul_cluster.resources.kubernetes.scripts import shell, without_comments
 from consul_cluster.settings import Resources
 
 DRAIN_SECONDS = 5

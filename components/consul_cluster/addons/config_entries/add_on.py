@@ -25,9 +25,9 @@ from consul_cluster.addons.team_rules.team_services import team_environment
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import MARK_TEXT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.contribution import STEP_FILES_DIR, AclStep, Contribution
+from consul_cluster.state.update import Update
 
 _NAME = "config_entries"
 

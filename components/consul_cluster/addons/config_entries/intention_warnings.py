@@ -15,7 +15,7 @@ from consul_cluster.addons.config_entries.stack_entries import Mention, listed_s
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import PROJECT
 from consul_cluster.basics.kubectl import KubectlError
-from consul_cluster.contribution import Inquiry
+from consul_cluster.resources.contribution import Inquiry
 
 # More would hide the rest of the preview.
 _MOST_WARNINGS = 10

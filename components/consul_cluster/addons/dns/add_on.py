@@ -5,11 +5,17 @@ from consul_cluster.addons.dns.cluster_dns import create_cluster_dns
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import DNS_NAMESPACE
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.agent_config import DNS_PORT
-from consul_cluster.contribution import Contribution
-from consul_cluster.kubernetes.connections import agent_pods, in_addresses, in_namespaces, openshift_dns, tcp_and_udp
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.agent_config import DNS_PORT
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import (
+    agent_pods,
+    in_addresses,
+    in_namespaces,
+    openshift_dns,
+    tcp_and_udp,
+)
+from consul_cluster.state.update import Update
 
 
 class Dns(AddOn):

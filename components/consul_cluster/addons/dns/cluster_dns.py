@@ -13,13 +13,13 @@ from pulumi_kubernetes.networking.v1 import NetworkPolicy
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.dns import SCRIPTS
 from consul_cluster.basics.identity import ACCOUNT_DIR, DNS_NAMESPACE
-from consul_cluster.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
-from consul_cluster.kubernetes.deployments import create_deployment
-from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
-from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import pod_spec
-from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.network.services import coredns_block
+from consul_cluster.resources.jobs.script_job import JOB_MINUTES, awaited_job, once, script_container
+from consul_cluster.resources.kubernetes.deployments import create_deployment
+from consul_cluster.resources.kubernetes.lint_waivers import PROBE_WAIVER, TOKEN_WAIVER, waivers
+from consul_cluster.resources.kubernetes.metadata import with_extra
+from consul_cluster.resources.kubernetes.pod import pod_spec
+from consul_cluster.resources.kubernetes.scripts import shell
+from consul_cluster.resources.network.services import coredns_block
 from consul_cluster.settings import ResourceAmounts, Resources
 
 PROGRAM = SCRIPTS / "corefile.sh"

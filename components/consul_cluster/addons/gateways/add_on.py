@@ -9,9 +9,9 @@ from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
 from consul_cluster.addons.gateways.names import gateway_name
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import Contribution
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.state.update import Update
 
 
 class Gateways(AddOn):

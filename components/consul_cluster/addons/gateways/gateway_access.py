@@ -16,9 +16,9 @@ from consul_cluster.addons.monitoring.prometheus_objects import scrapers
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.acl_tokens import READ, READ_CATALOG, Token
-from consul_cluster.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
-from consul_cluster.kubernetes.connections import (
+from consul_cluster.resources.consul.acl_tokens import READ, READ_CATALOG, Token
+from consul_cluster.resources.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
+from consul_cluster.resources.kubernetes.connections import (
     ANYBODY,
     Connection,
     Peers,

@@ -12,7 +12,7 @@ from consul_cluster.addons.mesh.names import STATUS_PORT
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import dotted
 from consul_cluster.basics.image_references import tag_version
-from consul_cluster.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
 from consul_cluster.settings import Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.settings.validation_errors import as_path

@@ -18,16 +18,22 @@ from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command,
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, PORTS_LABEL, STATUS_PORT
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
-from consul_cluster.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
-from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.consul.acl_tokens import GENERATION_META
-from consul_cluster.consul.agent_config import CONFIG_DIR
-from consul_cluster.kubernetes.annotations import PATCH_FORCE
-from consul_cluster.kubernetes.deployments import create_deployment
-from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
-from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import FILE_MODE, FIRST_UNPRIVILEGED_PORT, pod_spec, prefer_apart, variables
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
+from consul_cluster.resources.agents.token_secrets import Acl
+from consul_cluster.resources.consul.acl_tokens import GENERATION_META
+from consul_cluster.resources.consul.agent_config import CONFIG_DIR
+from consul_cluster.resources.disruption_budgets import create_workload_budget
+from consul_cluster.resources.kubernetes.annotations import PATCH_FORCE
+from consul_cluster.resources.kubernetes.deployments import create_deployment
+from consul_cluster.resources.kubernetes.metadata import with_extra
+from consul_cluster.resources.kubernetes.pod import (
+    FILE_MODE,
+    FIRST_UNPRIVILEGED_PORT,
+    pod_spec,
+    prefer_apart,
+    variables,
+)
+from consul_cluster.resources.kubernetes.scripts import shell
 
 # Kubernetes restarts an Envoy that has not started by then. Envoy reads a rejected Secret again only at a restart.
 _START_SECONDS = 60

@@ -8,8 +8,8 @@ from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name
 from consul_cluster.addons.gateways.settings import ApiGateway
 from consul_cluster.addons.mesh.names import MESH_PORT
 from consul_cluster.all_settings import Settings
-from consul_cluster.kubernetes.annotations import SKIP_AWAIT, has_address
-from consul_cluster.network.services import service_metadata
+from consul_cluster.resources.kubernetes.annotations import SKIP_AWAIT, has_address
+from consul_cluster.resources.network.services import service_metadata
 from consul_cluster.settings.kubernetes_syntax import is_ip
 
 

@@ -36,11 +36,11 @@ from consul_cluster.addons.syncs.sync_pods import create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import WRITE_SERVICES, Token
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
-from consul_cluster.contribution import AclStep, Contribution
-from consul_cluster.kubernetes.connections import (
+from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.resources.consul.acl_tokens import WRITE_SERVICES, Token
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.resources.contribution import AclStep, Contribution
+from consul_cluster.resources.kubernetes.connections import (
     ANYBODY,
     KUBERNETES_API,
     Connection,
@@ -51,8 +51,8 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.phases import Foundation, HealthyCore
 from consul_cluster.settings import PROJECT
+from consul_cluster.state.update import Update
 
 _NAME = "mesh"
 

@@ -36,9 +36,9 @@ from consul_cluster.addons.mesh.settings import (
 )
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT
-from consul_cluster.kubernetes.pod import field_variables, requirements, variables
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.resources.kubernetes.pod import field_variables, requirements, variables
+from consul_cluster.resources.kubernetes.scripts import shell
 from consul_cluster.settings import Resources, quantity
 
 STATUS_PORT_NAME = "envoy-status"

@@ -9,11 +9,11 @@ from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.names import ISOLATION
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.agent_config import HTTPS_PORT, SERF_LAN_PORT
-from consul_cluster.jobs.script_job import Script, create_job, run_of
-from consul_cluster.kubernetes.connections import Connection, agent_pods, tcp, workload_pods
-from consul_cluster.kubernetes.scripts import shell
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT, SERF_LAN_PORT
+from consul_cluster.resources.jobs.script_job import Script, create_job, run_of
+from consul_cluster.resources.kubernetes.connections import Connection, agent_pods, tcp, workload_pods
+from consul_cluster.resources.kubernetes.scripts import shell
 
 _TIMEOUT_SECONDS = 20
 

@@ -27,11 +27,11 @@ from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, sc
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.kubernetes.annotations import SKIP_AWAIT
-from consul_cluster.kubernetes.connections import Peers, in_namespaces, tcp
-from consul_cluster.kubernetes.namespace import ensure_namespace
-from consul_cluster.kubernetes.protection import retained
-from consul_cluster.network.services import GRPC_SERVICE_PORT, service_metadata
+from consul_cluster.resources.kubernetes.annotations import SKIP_AWAIT
+from consul_cluster.resources.kubernetes.connections import Peers, in_namespaces, tcp
+from consul_cluster.resources.kubernetes.protection import retained
+from consul_cluster.resources.namespace import ensure_namespace
+from consul_cluster.resources.network.services import GRPC_SERVICE_PORT, service_metadata
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:
 # https://github.com/ovn-kubernetes/ovn-kubernetes/issues/2117. This is the port of the unused protocol Discard.

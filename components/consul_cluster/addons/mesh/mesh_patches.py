@@ -15,7 +15,7 @@ from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL, SIDECAR_GROUP
 from consul_cluster.addons.mesh.redirect import with_redirect
 from consul_cluster.addons.mesh.settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
-from consul_cluster.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
+from consul_cluster.resources.kubernetes.pod import FIRST_UNPRIVILEGED_PORT
 
 _UPDATES = ("createLabels", "labelPorts")
 """The variables with patches for each pod in the mesh, also for one that has its sidecars already."""

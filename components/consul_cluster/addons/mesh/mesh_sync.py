@@ -20,8 +20,8 @@ from consul_cluster.addons.syncs.sync_pods import (
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import MARK
 from consul_cluster.basics.naming import Naming
-from consul_cluster.kubernetes.annotations import SKIP_AWAIT
-from consul_cluster.kubernetes.metadata import with_extra
+from consul_cluster.resources.kubernetes.annotations import SKIP_AWAIT
+from consul_cluster.resources.kubernetes.metadata import with_extra
 
 
 def create_pods_service(

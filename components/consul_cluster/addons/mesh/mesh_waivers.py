@@ -1,7 +1,7 @@
 """The waivers of kube-score's checks that only the mesh needs. Pure."""
 
 from consul_cluster.all_settings import Settings
-from consul_cluster.kubernetes.lint_waivers import SELECTOR_WAIVER, waivers
+from consul_cluster.resources.kubernetes.lint_waivers import SELECTOR_WAIVER, waivers
 
 MESH_POLICY_WAIVER = {
     "kube-score/ignore": "networkpolicy-targets-pod",

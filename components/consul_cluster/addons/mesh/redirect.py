@@ -6,7 +6,7 @@ from typing import Any
 from consul_cluster.addons.catalog.sidecar import Sidecar
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.names import OUTBOUND_PORT, REDIRECT, SIDECAR_GROUP
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 
 _PRIVILEGES = {"run_as_non_root": False, "run_as_user": 0, "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]}}
 

@@ -10,9 +10,9 @@ from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import dotted
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, check_uid
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import Inquiry, Question
+from consul_cluster.resources.contribution import Inquiry, Question
 from consul_cluster.settings import Problem
+from consul_cluster.state.update import Update
 
 _NAMED_PODS = 5
 

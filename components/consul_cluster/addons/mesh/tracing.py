@@ -12,7 +12,7 @@ from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.mesh.envoy import envoy_bootstrap, with_tracing
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
 from consul_cluster.addons.mesh.names import TRACING
-from consul_cluster.jobs.script_job import create_check, script_container
+from consul_cluster.resources.jobs.script_job import create_check, script_container
 
 _HTTP = "type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager"
 

@@ -5,13 +5,13 @@ from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, cr
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import METRICS
-from consul_cluster.consul.agent_config import HTTPS_PORT, METRICS_PATH
-from consul_cluster.contribution import Contribution
-from consul_cluster.kubernetes.connections import agent_pods, tcp
-from consul_cluster.kubernetes.platform import Api
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.acl_tokens import METRICS
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT, METRICS_PATH
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import agent_pods, tcp
+from consul_cluster.resources.kubernetes.platform import Api
+from consul_cluster.state.update import Update
 
 # The usual relabelling rules of Prometheus read these annotations. Prometheus also needs the CA certificate and the
 # metrics token.

@@ -9,11 +9,11 @@ from datetime import datetime
 from typing import Any
 
 from consul_cluster.addons.monitoring.alert_rule import HOUR_SECONDS, alert_rule, pod_matchers
-from consul_cluster.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import DAEMON_SET
 from consul_cluster.basics.naming import Naming
 from consul_cluster.basics.quorum import tolerated_losses
+from consul_cluster.resources.agents.memory import HIGH_NEED_PERCENT, NEED_METRICS
 from consul_cluster.settings import quantity
 
 # Servers issue client certificates for 72 h, and a client requests the next one after at most 65 h (Consul's

@@ -16,10 +16,10 @@ from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.consul.agent_config import CA_CERTIFICATE, METRICS_PATH
-from consul_cluster.kubernetes.connections import Peers, in_addresses, in_namespaces
-from consul_cluster.kubernetes.immutable import create_secret
-from consul_cluster.trust.authority import Authority
+from consul_cluster.resources.consul.agent_config import CA_CERTIFICATE, METRICS_PATH
+from consul_cluster.resources.kubernetes.connections import Peers, in_addresses, in_namespaces
+from consul_cluster.resources.kubernetes.immutable import create_secret
+from consul_cluster.resources.trust.authority import Authority
 
 # https://prometheus-operator.dev/docs/api-reference/api/
 OPERATOR_API = "monitoring.coreos.com/v1"

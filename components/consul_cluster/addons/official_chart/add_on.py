@@ -9,15 +9,22 @@ from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import READ, Token
-from consul_cluster.consul.agent_config import CA_CERTIFICATE, GRPC_TLS_PORT, HTTPS_PORT
-from consul_cluster.contribution import Contribution
-from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, Connection, agent_pods, in_namespaces, tcp
-from consul_cluster.kubernetes.filled_secret import fill_secret
-from consul_cluster.kubernetes.namespace import ensure_namespace
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.acl_tokens import READ, Token
+from consul_cluster.resources.consul.agent_config import CA_CERTIFICATE, GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import (
+    ANYBODY,
+    KUBERNETES_API,
+    Connection,
+    agent_pods,
+    in_namespaces,
+    tcp,
+)
+from consul_cluster.resources.kubernetes.filled_secret import fill_secret
+from consul_cluster.resources.namespace import ensure_namespace
 from consul_cluster.settings import Problem
+from consul_cluster.state.update import Update
 
 CHART = "chart"
 """The name of the chart's token."""

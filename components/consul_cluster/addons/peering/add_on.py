@@ -12,11 +12,11 @@ from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, MARK_TEXT, NAME_LABEL, SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import READ, Token
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
-from consul_cluster.contribution import STEP_FILES_DIR, AclStep, Contribution
-from consul_cluster.kubernetes.connections import (
+from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.acl_tokens import READ, Token
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.resources.contribution import STEP_FILES_DIR, AclStep, Contribution
+from consul_cluster.resources.kubernetes.connections import (
     Connection,
     Peers,
     agent_pods,
@@ -26,7 +26,7 @@ from consul_cluster.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
-from consul_cluster.phases import HealthyCore
+from consul_cluster.state.update import Update
 
 _NAME = "peering"
 

@@ -5,15 +5,15 @@ import pulumi
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.peering import SCRIPTS
 from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
-from consul_cluster.agents.additions import TEMPORARY_MOUNT
-from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
-from consul_cluster.agents.token_secrets import Acl
-from consul_cluster.consul.agent_config import servers_url
-from consul_cluster.jobs.script_job import Script, script_pod
-from consul_cluster.kubernetes.deployments import create_deployment
-from consul_cluster.kubernetes.lint_waivers import PROBE_WAIVER, waivers
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.resources.agents.mounts import token_environment, token_mounts, token_volumes
+from consul_cluster.resources.agents.secrets_and_config_maps import AgentFiles
+from consul_cluster.resources.agents.token_secrets import Acl
+from consul_cluster.resources.consul.agent_config import servers_url
+from consul_cluster.resources.jobs.script_job import Script, script_pod
+from consul_cluster.resources.kubernetes.deployments import create_deployment
+from consul_cluster.resources.kubernetes.lint_waivers import PROBE_WAIVER, waivers
+from consul_cluster.resources.kubernetes.scripts import shell
 
 
 def create_peer_watch(cluster: AddOnCluster, files: AgentFiles, acl: Acl | None, opts: pulumi.ResourceOptions) -> None:

@@ -19,14 +19,14 @@ from consul_cluster.addons.snapshots.snapshot_jobs import (
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import Token
-from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.contribution import Contribution
 from consul_cluster.engine.failures import Failure
-from consul_cluster.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
 from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.resources.consul.acl_tokens import Token
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
 from consul_cluster.settings import PROJECT
+from consul_cluster.state.update import Update
 
 
 class Snapshots(AddOn):

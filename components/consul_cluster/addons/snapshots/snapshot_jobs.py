@@ -10,17 +10,17 @@ from pulumi_kubernetes.core.v1 import ContainerArgsDict, SecretVolumeSourceArgsD
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.snapshots import SCRIPTS
 from consul_cluster.addons.snapshots.names import SNAPSHOT, SNAPSHOT_TEST
-from consul_cluster.agents.agent_files import AgentFiles
-from consul_cluster.agents.mounts import token_environment, token_mounts, token_volumes
-from consul_cluster.agents.token_secrets import Acl
 from consul_cluster.all_settings import Settings
-from consul_cluster.consul.agent_config import servers_url
 from consul_cluster.engine.order import known_after
-from consul_cluster.jobs.script_job import Script, create_cron_job, create_job
-from consul_cluster.kubernetes.immutable import create_secret
-from consul_cluster.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements
-from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.trust.keys import Keys
+from consul_cluster.resources.agents.mounts import token_environment, token_mounts, token_volumes
+from consul_cluster.resources.agents.secrets_and_config_maps import AgentFiles
+from consul_cluster.resources.agents.token_secrets import Acl
+from consul_cluster.resources.consul.agent_config import servers_url
+from consul_cluster.resources.jobs.script_job import Script, create_cron_job, create_job
+from consul_cluster.resources.kubernetes.immutable import create_secret
+from consul_cluster.resources.kubernetes.pod import CONTAINER_SECURITY, FILE_MODE, requirements
+from consul_cluster.resources.kubernetes.scripts import shell
+from consul_cluster.resources.trust.keys import Keys
 
 _PROGRAM = SCRIPTS / "snapshots.sh"
 

@@ -15,10 +15,10 @@ from consul_cluster.addons.syncs.sync_pods import HEALTH_PORT, HEALTH_PORT_NAME
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import INSTANCE_LABEL, NAME_LABEL
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.contribution import Contribution
-from consul_cluster.kubernetes.connections import tcp, workload_pods
 from consul_cluster.phases import Foundation, HealthyCore
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import tcp, workload_pods
+from consul_cluster.state.update import Update
 
 # Each task of an idle sync has a good round at least every 25 s.
 _STALLED_SECONDS = 120

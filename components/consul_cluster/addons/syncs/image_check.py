@@ -5,8 +5,8 @@ from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.syncs.settings import DEFAULT_SYNC_IMAGE
-from consul_cluster.jobs.script_job import create_check, script_container
-from consul_cluster.kubernetes.lint_waivers import waivers
+from consul_cluster.resources.jobs.script_job import create_check, script_container
+from consul_cluster.resources.kubernetes.lint_waivers import waivers
 from consul_cluster.settings import PROJECT
 
 IMAGE_CHECK = "sync-image"

@@ -13,20 +13,20 @@ from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
 from consul_cluster.addons.syncs import PROGRAM
 from consul_cluster.addons.syncs.program.health import ALIVE_PATH, READY_PATH
-from consul_cluster.agents.additions import TEMPORARY_MOUNT
-from consul_cluster.agents.mounts import TLS_MOUNT, tls_volume, token_environment, token_mounts, token_volumes
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import ACCOUNT_DIR
-from consul_cluster.consul.agent_config import CA_CERTIFICATE, TLS_DIR, servers_url
-from consul_cluster.jobs.script_job import script_container
-from consul_cluster.kubernetes.deployments import create_deployment
-from consul_cluster.kubernetes.disruption_budgets import create_workload_budget
-from consul_cluster.kubernetes.immutable import create_config_map
-from consul_cluster.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
-from consul_cluster.kubernetes.metadata import with_extra
-from consul_cluster.kubernetes.pod import node_spread, pod_spec, prefer_apart
-from consul_cluster.kubernetes.service_accounts import grant_in_all_namespaces, grant_in_namespaces
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.resources.agents.mounts import TLS_MOUNT, tls_volume, token_environment, token_mounts, token_volumes
+from consul_cluster.resources.consul.agent_config import CA_CERTIFICATE, TLS_DIR, servers_url
+from consul_cluster.resources.disruption_budgets import create_workload_budget
+from consul_cluster.resources.jobs.script_job import script_container
+from consul_cluster.resources.kubernetes.deployments import create_deployment
+from consul_cluster.resources.kubernetes.immutable import create_config_map
+from consul_cluster.resources.kubernetes.lint_waivers import TOKEN_WAIVER, waivers
+from consul_cluster.resources.kubernetes.metadata import with_extra
+from consul_cluster.resources.kubernetes.pod import node_spread, pod_spec, prefer_apart
+from consul_cluster.resources.service_accounts import grant_in_all_namespaces, grant_in_namespaces
 
 SERVICES_RULE = {"api_groups": [""], "resources": ["services"], "verbs": ["list", "watch"]}
 EVENTS_RULE = {"api_groups": [""], "resources": ["events"], "verbs": ["create", "update"]}

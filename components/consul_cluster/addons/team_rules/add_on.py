@@ -8,12 +8,12 @@ from consul_cluster.addons.team_rules.team_services import team_services
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.acl_tokens import Token
-from consul_cluster.consul.agent_config import HTTPS_PORT
-from consul_cluster.contribution import Contribution
-from consul_cluster.kubernetes.connections import ANYBODY, KUBERNETES_API, agent_pods, tcp, workload_pods
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.acl_tokens import Token
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT
+from consul_cluster.resources.contribution import Contribution
+from consul_cluster.resources.kubernetes.connections import ANYBODY, KUBERNETES_API, agent_pods, tcp, workload_pods
+from consul_cluster.state.update import Update
 
 
 class TeamRules(AddOn):

@@ -14,22 +14,22 @@ from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.monitoring.alert_rule import HOUR_SECONDS, alert_rule
 from consul_cluster.addons.vault_ca import SCRIPTS
 from consul_cluster.addons.vault_ca.vault_access import check_environment, provider_config, trust
-from consul_cluster.agents.additions import TEMPORARY_MOUNT
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import ACCOUNT_DIR, SERVER
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.update import Update
-from consul_cluster.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, OWN_URL
-from consul_cluster.contribution import AclStep, Contribution, Inquiry, Question
-from consul_cluster.jobs.script_job import Script, create_job
-from consul_cluster.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
-from consul_cluster.kubernetes.pod import FILE_MODE
-from consul_cluster.kubernetes.scripts import shell
-from consul_cluster.live.agent_shell import in_agent
 from consul_cluster.phases import Foundation
+from consul_cluster.resources.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, OWN_URL
+from consul_cluster.resources.contribution import AclStep, Contribution, Inquiry, Question
+from consul_cluster.resources.jobs.script_job import Script, create_job
+from consul_cluster.resources.kubernetes.connections import ANYBODY, Connection, agent_pods, tcp, workload_pods
+from consul_cluster.resources.kubernetes.pod import FILE_MODE
+from consul_cluster.resources.kubernetes.scripts import shell
 from consul_cluster.settings import Problem, port_of
 from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.state.update import Update
+from consul_cluster.update.live.agent_shell import in_agent
 
 _CHECK = "vault-check"
 _CHECK_SECONDS = 30

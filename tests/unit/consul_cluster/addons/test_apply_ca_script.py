@@ -5,7 +5,7 @@ import json
 import pytest
 
 from consul_cluster.addons.vault_ca import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.image import run_in_image
 from tests.support.scripts import fake_clock, write_program
 

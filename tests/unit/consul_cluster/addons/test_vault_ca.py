@@ -10,9 +10,9 @@ from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.addons.vault_ca.vault_access import policy
 from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.naming import Naming
-from consul_cluster.changes.record import Mark, Record
-from consul_cluster.changes.update import Update
 from consul_cluster.settings import SettingsError
+from consul_cluster.state.record import Mark, Record
+from consul_cluster.state.update import Update
 from tests.support.add_ons import added
 from tests.support.gateways import tls_secret
 from tests.support.graph import EVERYTHING, declare, development, production

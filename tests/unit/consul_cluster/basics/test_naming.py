@@ -4,7 +4,7 @@ import pytest
 
 from consul_cluster.addons.snapshots.names import SNAPSHOT_TEST
 from consul_cluster.basics.naming import Naming, name_problem
-from consul_cluster.trust.dns_names import client_dns_names, server_dns_names
+from consul_cluster.resources.trust.dns_names import client_dns_names, server_dns_names
 from tests.support.graph import development
 
 

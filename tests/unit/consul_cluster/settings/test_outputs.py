@@ -4,9 +4,9 @@ import pulumi
 import pytest
 
 from consul_cluster import Settings, SettingsError
-from consul_cluster.changes.record import Record, recorded_settings
-from consul_cluster.changes.unknown_settings import about_known, described_unknown, needed_values, with_last_values
 from consul_cluster.engine.unknown_values import masked
+from consul_cluster.state.record import Record, recorded_settings
+from consul_cluster.update.unknown_settings import about_known, described_unknown, needed_values, with_last_values
 from tests.support.graph import development, production
 
 pytestmark = pytest.mark.usefixtures("event_loop")

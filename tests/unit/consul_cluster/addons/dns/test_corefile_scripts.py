@@ -9,7 +9,7 @@ from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from consul_cluster.addons.dns.cluster_dns import PROGRAM
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.image import run_in_image
 from tests.support.scripts import fake_clock, write_program
 

@@ -11,7 +11,7 @@ from consul_cluster.addons.config_entries.stack_entries import stack_entries
 from consul_cluster.addons.gateways.gateway_warnings import gateway_warnings
 from consul_cluster.addons.gateways.service_entries import ServiceEntries, as_timeout, seconds_of
 from consul_cluster.basics.naming import Naming
-from consul_cluster.operations.explain.gateway_steps import timeout_step
+from consul_cluster.cli.explain.gateway_steps import timeout_step
 from consul_cluster.settings import SettingsError
 from tests.support.parsed_settings import parse
 from tests.support.settings import as_config

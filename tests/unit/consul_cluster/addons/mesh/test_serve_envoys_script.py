@@ -6,7 +6,7 @@ from contextlib import ExitStack
 import pytest
 
 from consul_cluster.addons.mesh import SCRIPTS
-from consul_cluster.kubernetes.scripts import shell
+from consul_cluster.resources.kubernetes.scripts import shell
 from tests.support.image import run_in_image
 from tests.support.scripts import write_program
 

@@ -6,8 +6,8 @@ from typing import Any
 import pytest
 
 from consul_cluster.basics.naming import Naming
+from consul_cluster.resources.trust.dns_names import server_dns_names
 from consul_cluster.settings import SettingsError
-from consul_cluster.trust.dns_names import server_dns_names
 from tests.support.chart_values import chart_values
 from tests.support.graph import declare, production
 

@@ -1,1 +1,0 @@
-"""Changes that a running cluster would not survive, and the guard that refuses them."""

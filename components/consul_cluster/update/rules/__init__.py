@@ -1,0 +1,1 @@
+"""The rules that refuse an update, or warn of it. Pure."""

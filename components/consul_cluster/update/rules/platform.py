@@ -1,0 +1,132 @@
+"""Compare the settings with what the Kubernetes cluster offers. Pure.
+
+A missing StorageClass, API or storage node is refused. Too few nodes are only a warning: an autoscaler may add some.
+"""
+
+from collections.abc import Iterator, Sequence
+
+from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_IMAGE_LABEL, PROJECT, ZONE_LABEL
+from consul_cluster.basics.kubectl import KubectlError
+from consul_cluster.basics.quorum import FAILURE_DOMAINS
+from consul_cluster.resources.kubernetes.platform import Classes, Node, Platform, listed
+from consul_cluster.settings import CoreSettings, Problem
+from consul_cluster.settings.problems import NOT_SHOWN
+from consul_cluster.state.update import Update
+
+_OPENSHIFT_LABEL = "node.openshift.io/os_id"
+
+
+def platform_problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
+    """Yield the settings that cannot work on this Kubernetes. The volumes of running servers are not judged."""
+    for problem in _problems(settings, update, platform):
+        yield problem._replace(allowed="")
+
+
+def _problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
+    if isinstance(platform.nodes, Sequence):
+        for ordinal in update.new_volumes:
+            if ordinal < len(settings.storage_nodes):
+                yield from _missing_node(settings, ordinal, platform.nodes)
+        yield from _single_zone(settings, platform.nodes) if update.creates else ()
+    classes, wanted = platform.storage_classes, settings.storage_class
+    if isinstance(classes, Classes) and wanted and wanted not in classes.names:
+        reason = f"this Kubernetes has no such StorageClass; it has {listed(classes.names)}"
+        yield settings.problem("storage_class", wanted, reason)
+    if platform.missing_apis and not isinstance(platform.missing_apis, KubectlError):
+        for api, version in platform.missing_apis.items():
+            value = getattr(settings, api.setting)
+            yield settings.problem(api.setting, NOT_SHOWN if isinstance(value, dict) else value, api.absence(version))
+
+
+def _missing_node(settings: CoreSettings, ordinal: int, nodes: Sequence[Node]) -> Iterator[Problem]:
+    wanted, hostnames = settings.storage_nodes[ordinal], {node.name: node.hostname for node in nodes}
+    if wanted in hostnames.values():
+        return
+    reason = f"this Kubernetes has no such node; it has {listed(hostnames.values())}"
+    if wanted in hostnames:
+        reason = f"a volume selects its node by the label {HOSTNAME_LABEL}: write {hostnames[wanted]}"
+    yield settings.problem("storage_nodes", wanted, reason, f"[{ordinal}]")
+
+
+def _single_zone(settings: CoreSettings, nodes: Sequence[Node]) -> Iterator[Problem]:
+    """Yield a problem if a required spread would hold with all servers in one zone, where their volumes stay."""
+    zones = _zones(settings, nodes)
+    # An autoscaler may add the first node of a pool in any zone.
+    has_nodes = any(node.matches(settings.node_selector) for node in nodes)
+    if settings.zone_spread == "required" and has_nodes and len(zones) < min(2, settings.server_replicas):
+        found = f"only the zone {listed(zones)}" if zones else f"no label {ZONE_LABEL}"
+        reason = f"the nodes for the servers have {found}. Add nodes in other zones first, or write preferred"
+        yield settings.problem("zone_spread", settings.zone_spread, reason)
+
+
+def _zones(settings: CoreSettings, nodes: Sequence[Node]) -> list[str]:
+    selected = (node for node in nodes if node.matches(settings.node_selector))
+    return sorted({node.labels[ZONE_LABEL] for node in selected if ZONE_LABEL in node.labels})
+
+
+def local_images(settings: CoreSettings, platform: Platform) -> dict[str, str]:
+    """Return the images that take the place of defaults on the local Kubernetes, by the setting's name.
+
+    That Kubernetes cannot pull images, so its nodes have a label with the tag of each image that they have.
+    """
+    nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
+    images: dict[str, str] = {}
+    for entry in settings.entries():
+        if entry.setting.built_locally and entry.name not in settings.model_fields_set:
+            repository, _, default = entry.default.rpartition(":")
+            tags = {node.labels.get(LOCAL_IMAGE_LABEL + repository.rpartition("/")[2], default) for node in nodes}
+            if len(tags) == 1 and tags != {default}:
+                images[entry.name] = f"{repository}:{tags.pop()}"
+    return images
+
+
+def without_local_ingress(settings: CoreSettings, platform: Platform) -> CoreSettings:
+    """Return the settings without an Ingress that is meant for the local Kubernetes, if this is another one.
+
+    The AWS Load Balancer Controller refuses every Ingress whose class does not exist:
+    https://github.com/kubernetes-sigs/aws-load-balancer-controller/pull/1902
+    """
+    classes = platform.ingress_classes
+    if settings.ingress_is_local and isinstance(classes, Classes) and settings.ingress_class not in classes.names:
+        return settings.model_copy(update={"ingress_enabled": False})
+    return settings
+
+
+def platform_warnings(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[str]:
+    """Yield what may not work on this Kubernetes."""
+    if isinstance(platform.nodes, Sequence):
+        yield from _node_warnings(settings, update, platform.nodes)
+    if isinstance(classes := platform.ingress_classes, Classes) and (wanted := settings.named_ingress_class):
+        if wanted not in classes.names and not settings.ingress_is_local:
+            yield f"{PROJECT}:ingressClass: this Kubernetes has no such IngressClass; it has {listed(classes.names)}"
+    elif isinstance(classes, Classes) and not classes.default:
+        remedy = "Set ingressClass" if classes.names else "Install an ingress controller"
+        yield (
+            f"{PROJECT}:ingressEnabled: this Kubernetes has no default IngressClass; it has {listed(classes.names)}. "
+            f"{remedy}, or open the web UI with kubectl port-forward"
+        )
+
+
+def _node_warnings(settings: CoreSettings, update: Update, nodes: Sequence[Node]) -> Iterator[str]:
+    obstacles = {node.hostname: node.obstacle(settings) for node in nodes}
+    usable = [node.name for node in nodes if not obstacles[node.hostname]]
+    needed = FAILURE_DOMAINS if settings.production else 1
+    if len(usable) < needed:
+        others = f" ({listed(filter(None, obstacles.values()))})" if any(obstacles.values()) else ""
+        yield (
+            f"The servers need {needed} node{'s' * (needed > 1)}, and can run on {listed(usable)}{others}. They stay "
+            "Pending unless an autoscaler adds nodes. Add nodes, or change nodeSelector or tolerations"
+        )
+    for ordinal, hostname in enumerate(settings.storage_nodes[: settings.server_replicas]):
+        # A missing node of a new volume is refused.
+        obstacle = obstacles.get(hostname, "" if ordinal in update.new_volumes else "its node does not exist")
+        if obstacle and "storageNodes" not in settings.secrets:
+            yield f"{PROJECT}:storageNodes[{ordinal}]: server {ordinal} cannot start on {hostname}: {obstacle}"
+    zones = _zones(settings, nodes)
+    if settings.zone_spread == "required" and len(zones) < min(FAILURE_DOMAINS, settings.server_replicas):
+        yield (
+            f"{PROJECT}:zoneSpread: the servers survive the loss of a zone only with nodes in {FAILURE_DOMAINS} zones; "
+            f"the nodes have {listed(zones)}"
+        )
+    if not settings.openshift and any(_OPENSHIFT_LABEL in node.labels for node in nodes):
+        yield f"{PROJECT}:openshift: the nodes are those of OpenShift, which refuses the pods' user. Set it to true"

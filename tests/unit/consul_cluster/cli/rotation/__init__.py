@@ -1,0 +1,1 @@
+"""Unit tests of consul_cluster.cli.rotation."""

@@ -1,1 +1,0 @@
-"""Unit tests of consul_cluster.operations.rotation."""
