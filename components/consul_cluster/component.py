@@ -25,7 +25,7 @@ from consul_cluster.settings.placeholders import needed
 from consul_cluster.update.decide import Plan, decide
 from consul_cluster.update.hooks.restarts import Restarts
 from consul_cluster.update.observe import Facts, observe
-from consul_cluster.update.own_state import claim_namespace
+from consul_cluster.update.ownership import claim_namespace
 from consul_cluster.update.running_outputs import RunningOutputs, keep_outputs
 from consul_cluster.update.unknown_settings import with_last_values
 

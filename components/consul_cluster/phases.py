@@ -50,7 +50,7 @@ from consul_cluster.resources.volumes import Storage, create_storage
 from consul_cluster.state.record import USED_ADD_ONS, Accessors
 from consul_cluster.update.decide import Plan
 from consul_cluster.update.hooks.guard import create_guard, mark_healthy
-from consul_cluster.update.hooks.servers_guard import ServersGuard
+from consul_cluster.update.hooks.servers import ServersGuard
 from consul_cluster.update.live.retention import retain_volumes
 
 

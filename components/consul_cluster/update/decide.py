@@ -26,6 +26,7 @@ from consul_cluster.settings.generations import generation_name
 from consul_cluster.state.record import CA_KEY, Accessors
 from consul_cluster.state.stack_state import declared_replicas, last_outputs
 from consul_cluster.state.update import Update, refused_changes, update_of
+from consul_cluster.update.choices import described_storage, with_storage
 from consul_cluster.update.hooks.stuck_servers import stuck_servers
 from consul_cluster.update.interrupted import reapplied
 from consul_cluster.update.live.accessors import known_accessors
@@ -42,7 +43,6 @@ from consul_cluster.update.location import Found
 from consul_cluster.update.observe import Facts
 from consul_cluster.update.rules.live_refusals import another_cluster, another_kubernetes, blocked, scaled_by_hand
 from consul_cluster.update.rules.platform import platform_problems, platform_warnings, without_local_ingress
-from consul_cluster.update.storage_choice import described_storage, with_storage
 from consul_cluster.update.unknown_settings import about_known, described_unknown, needed_values
 
 

@@ -35,7 +35,7 @@ from consul_cluster.update.interrupted import interrupted_workloads
 from consul_cluster.update.live.findings import by_name
 from consul_cluster.update.live.obstacles import read_members, read_volumes
 from consul_cluster.update.location import Found, locate
-from consul_cluster.update.own_state import own_state
+from consul_cluster.update.ownership import own_state
 from consul_cluster.update.project import project_notes, project_warnings
 from consul_cluster.update.rules.missing_objects import with_missing_objects
 from consul_cluster.update.rules.platform import local_images

@@ -12,7 +12,7 @@ from consul_cluster.engine.stack import read_state
 from consul_cluster.settings.generations import KEY_SETTINGS
 from consul_cluster.state.record import SERVER_SETTINGS, recorded_settings
 from consul_cluster.state.update import Update, refused_changes, update_of
-from consul_cluster.update.own_state import clusters_named
+from consul_cluster.update.ownership import clusters_named
 from tests.support.graph import SNAPSHOTS, development, in_state, production, server_addresses, stash
 
 FIRST_KEYS = {setting: [1] for setting in KEY_SETTINGS}

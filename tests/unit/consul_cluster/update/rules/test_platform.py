@@ -23,9 +23,9 @@ from consul_cluster.resources.kubernetes.platform import (
 from consul_cluster.settings import SettingsError
 from consul_cluster.state.record import Mark, Record
 from consul_cluster.state.update import Update
+from consul_cluster.update.choices import with_storage
 from consul_cluster.update.decide import decide
 from consul_cluster.update.rules.platform import platform_problems, platform_warnings, without_local_ingress
-from consul_cluster.update.storage_choice import with_storage
 from tests.support.add_ons import added
 from tests.support.graph import development, production
 from tests.support.plans import facts_of

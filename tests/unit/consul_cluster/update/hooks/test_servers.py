@@ -2,7 +2,7 @@
 
 import pytest
 
-from consul_cluster.update.hooks.servers_guard import changed_fields, was_edited
+from consul_cluster.update.hooks.servers import changed_fields, was_edited
 
 
 @pytest.mark.parametrize(
