@@ -19,13 +19,14 @@ from consul_cluster.engine.source_positions import without_source_positions
 from consul_cluster.engine.unknown_values import masked_output, masking, names_a_placeholder
 from consul_cluster.outputs import OUTPUT_ATTRIBUTES, Outputs, Parts, output_values, running_values
 from consul_cluster.resources.jobs.evidence import require_agents
-from consul_cluster.resources.namespace import refuse_takeover
 from consul_cluster.settings import SettingsError
 from consul_cluster.settings.placeholders import needed
-from consul_cluster.update.decide import Plan, decide
+from consul_cluster.update.decide import decide
+from consul_cluster.update.hooks.context import Context
 from consul_cluster.update.hooks.restarts import Restarts
-from consul_cluster.update.observe import Facts, observe
-from consul_cluster.update.ownership import claim_namespace
+from consul_cluster.update.observe import observe
+from consul_cluster.update.ownership import claim_namespace, refuse_takeover
+from consul_cluster.update.plan import Facts, Plan
 from consul_cluster.update.running_outputs import RunningOutputs, keep_outputs
 from consul_cluster.update.unknown_settings import with_last_values
 
@@ -115,8 +116,9 @@ def _options(plan: Plan, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions
 
 def _declare(plan: Plan, add_ons: AddOns, failure: Failure, steps: Steps) -> Parts:
     """Declare the resources, phase by phase. Return what the outputs need."""
-    base = phases.lay_foundation(plan, phases.guard(plan, steps), steps)
-    checked = phases.check_servers(plan, base, add_ons.create_checks(base, steps.next()), failure, steps)
+    hooks = Context(plan, steps.next())
+    base = phases.lay_foundation(hooks, phases.guard(hooks, steps), steps)
+    checked = phases.check_servers(base, add_ons.create_checks(base, steps.next()), failure, steps)
     prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
     agents = phases.run_agents(base, checked, prepared, steps)
     healthy = phases.check_health(base, agents, steps)

@@ -28,7 +28,6 @@ from consul_cluster.resources.kubernetes.cluster import Cluster
 from consul_cluster.resources.network.services import coredns_block, dns_host
 from consul_cluster.resources.trust.authority import AgentCertificates, Authority
 from consul_cluster.resources.trust.keys import Keys
-from consul_cluster.state.record import SECRET_KEYS
 from consul_cluster.update.running_outputs import DECLARED, Candidate, RunningOutputs
 
 
@@ -269,9 +268,7 @@ def running_values(parts: Parts, declared: Mapping[str, Any], running: RunningOu
         runs, remover = subject.runs(parts), subject.remover(parts.cluster.naming)
         absent = None if spec.nullable else _EMPTY.get(spec.type, DECLARED)
         # The last value may contain the last value of a secret setting.
-        secret = spec.secret or bool(
-            parts.cluster.settings.secrets or parts.cluster.update.last.values.get(SECRET_KEYS)
-        )
+        secret = spec.secret or bool(parts.cluster.settings.secrets or parts.cluster.update.last.secret_keys)
         candidate = Candidate(spec.name, pulumi.Output.from_input(declared[each.name]), runs, remover, absent, secret)
         values[each.name] = running.value(candidate)
     return values

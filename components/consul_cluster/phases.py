@@ -26,6 +26,7 @@ from consul_cluster.resources.agents.token_secrets import Acl, create_acl, decla
 from consul_cluster.resources.consul.acl_tokens import Token, all_tokens
 from consul_cluster.resources.contribution import Contribution, workload_names
 from consul_cluster.resources.disruption_budgets import create_disruption_budgets
+from consul_cluster.resources.guard import create_record, mark_healthy, read_storage_classes
 from consul_cluster.resources.jobs.acl_job import create_acl_job
 from consul_cluster.resources.jobs.evidence import Evidence, gather_evidence, has_host, has_hostname, has_succeeded
 from consul_cluster.resources.jobs.health_check import Expected, create_health_check, expect
@@ -35,7 +36,7 @@ from consul_cluster.resources.kubernetes.annotations import revision
 from consul_cluster.resources.kubernetes.cluster import Cluster
 from consul_cluster.resources.kubernetes.protection import protected
 from consul_cluster.resources.lock import create_lock, create_lock_policy
-from consul_cluster.resources.namespace import create_namespace, not_replaced, refuse_unknown
+from consul_cluster.resources.namespace import create_namespace
 from consul_cluster.resources.network.policies import create_network_policies
 from consul_cluster.resources.network.services import Services, create_dns_service, create_services
 from consul_cluster.resources.network.ui_access import announce_ui
@@ -48,10 +49,11 @@ from consul_cluster.resources.trust.cert_manager import try_issuers
 from consul_cluster.resources.trust.keys import Keys, create_keys
 from consul_cluster.resources.volumes import Storage, create_storage
 from consul_cluster.state.record import USED_ADD_ONS, Accessors
-from consul_cluster.update.decide import Plan
-from consul_cluster.update.hooks.guard import create_guard, mark_healthy
-from consul_cluster.update.hooks.servers import ServersGuard
+from consul_cluster.update.hooks.context import Context
+from consul_cluster.update.hooks.table import with_hooks
 from consul_cluster.update.live.retention import retain_volumes
+from consul_cluster.update.ownership import checked_name, refuse_unknown
+from consul_cluster.update.plan import Plan
 
 
 @dataclass(frozen=True)
@@ -65,7 +67,7 @@ class Credentials:
 
 @dataclass(frozen=True)
 class Foundation:
-    """What pods need. A resource with `opts` waits only for the guard."""
+    """What pods need. A resource with `opts` waits only for the record."""
 
     cluster: Cluster
     added: Contribution
@@ -76,6 +78,7 @@ class Foundation:
     services: Services
     files: AgentFiles
     acl: Acl | None
+    hooks: Context
     opts: pulumi.ResourceOptions
 
 
@@ -84,7 +87,6 @@ class Checked:
     """The pre-flight check. A resource with `opts` waits for it. `failure` watches the later Jobs and agents."""
 
     job: Job
-    guard: ServersGuard
     failure: Failure
     opts: pulumi.ResourceOptions
 
@@ -113,7 +115,7 @@ class Agents:
 class HealthyCore:
     """What add-ons build on.
 
-    A resource with `opts` waits only for the guard, and one with `steps.next()` for the mark `healthy`. `tokens` are
+    A resource with `opts` waits only for the record, and one with `steps.next()` for the mark `healthy`. `tokens` are
     the secret IDs by token name, known when Consul has created them; None without ACLs.
     """
 
@@ -131,26 +133,32 @@ class HealthyCore:
     opts: pulumi.ResourceOptions
 
 
-def guard(plan: Plan, steps: Steps) -> Credentials:
-    """Create the keys, and the guard, which needs their fingerprints. Everything else waits for it."""
+def guard(hooks: Context, steps: Steps) -> Credentials:
+    """Create the keys, and the record, which needs their fingerprints. Everything else waits for it."""
+    plan, opts = hooks.plan, steps.next()
     name, settings, update, added = plan.naming.name, plan.settings, plan.update, plan.added
-    keys = create_keys(name, settings, plan.given_cas, update, steps.next())
+    keys = create_keys(name, settings, plan.given_cas, update, with_hooks(hooks, "key", opts))
     tokens = all_tokens(plan.naming, settings, added.tokens, plan.accessors.revoked)
     accessors = declared_accessors(tokens, keys, plan.accessors)
-    recorded = {**added.record, USED_ADD_ONS: [*added.used]}
-    steps.done(create_guard(name, update, recorded, keys.fingerprints, accessors, steps.next()))
+    classes = read_storage_classes(name, update, opts)
+    hooks.expansions = [storage_class.allow_volume_expansion for storage_class in classes]
+    recorded = {**update.record, **added.record, USED_ADD_ONS: [*added.used], **keys.fingerprints}
+    # The record waits for the read, because a hook that waited for a failed one would never end.
+    steps.done(create_record(name, recorded, known_after(classes, accessors), with_hooks(hooks, "record", opts)))
     return Credentials(keys, tokens, accessors)
 
 
-def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Foundation:
+def lay_foundation(hooks: Context, credentials: Credentials, steps: Steps) -> Foundation:
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
-    settings, added, given, keys, opts = plan.settings, plan.added, plan.given_cas, credentials.keys, steps.next()
-    unchecked = create_namespace(plan.naming, settings, plan.update, opts)
-    secrets = create_certificate_secrets(unchecked, not_replaced(unchecked, opts))
+    plan, keys, opts = hooks.plan, credentials.keys, steps.next()
+    settings, added, given = plan.settings, plan.added, plan.given_cas
+    unchecked = Cluster(plan.naming, settings, plan.update, _namespace(hooks, opts))
+    secrets = create_certificate_secrets(unchecked, with_hooks(hooks, "secret", opts))
     cluster = create_priority_class(refuse_unknown(unchecked, secrets), opts)
     authority = Authority(plan.naming.name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
     certificates = authority.sign_for_agents(cluster.naming, opts)
     storage = create_storage(cluster, opts)
+    hooks.volumes = storage.volumes[: settings.server_replicas]
     services = create_services(cluster, added, opts)
     files = create_agent_files(cluster, added, secrets, opts)
     acl = create_acl(cluster, credentials.tokens, keys, credentials.accessors, added.acl_steps, opts)
@@ -163,22 +171,27 @@ def lay_foundation(plan: Plan, credentials: Credentials, steps: Steps) -> Founda
         *create_network_policies(cluster, added, opts),
         *fill_secrets(cluster, files, authority, certificates, keys, opts),
     )
-    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, opts)
+    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, hooks, opts)
 
 
-def check_servers(plan: Plan, base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
+def _namespace(hooks: Context, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
+    naming, update = hooks.plan.naming, hooks.plan.update
+    if not hooks.plan.settings.create_namespace:
+        return pulumi.Output.from_input(naming.namespace)
+    return checked_name(create_namespace(naming, update, with_hooks(hooks, "namespace", opts)), naming, update)
+
+
+def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
     """Run the pre-flight check, after `others`, the checks of add-ons.
 
     A pre-flight check that passed in a failed update would not run again, so the next could not restart servers.
     """
     steps.done(*others)
-    cluster = base.cluster
-    volumes = base.storage.volumes[: cluster.settings.server_replicas]
-    guard = ServersGuard(plan, volumes, base.opts)
+    cluster, opts = base.cluster, with_hooks(base.hooks, "preflight", steps.next())
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added).servers)
-    guard.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, guard.check(steps.next()))
-    steps.done(guard.preflight.job)
-    return Checked(guard.preflight.job, guard, failure, steps.next())
+    preflight = base.hooks.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, opts)
+    steps.done(preflight.job)
+    return Checked(preflight.job, failure, steps.next())
 
 
 def prepare(
@@ -194,22 +207,21 @@ def prepare(
     saved = others(steps.next())
     start_files = create_start_files(cluster, base.services, base.keys, base.added.agent_hooks, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
-    runs = cluster.update.healthy and cluster.update.running_servers
-    guarded = checked.guard.config(base.opts) if runs else base.opts
+    guarded = with_hooks(base.hooks, "config", base.opts)
     return Prepared(acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], guarded))
 
 
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
     """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
-    cluster, files = base.cluster, prepared.files
+    cluster, hooks, files = base.cluster, base.hooks, prepared.files
     specs = agent_specs(cluster, files, base.storage, base.acl, base.added)
     revised, watched = revision(specs.servers, specs.clients), checked.failure.watched
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
-    servers = create_servers(cluster, specs.servers, watched(checked.guard.servers(steps.next(expected.start))))
+    servers = create_servers(cluster, specs.servers, watched(with_hooks(hooks, "servers", steps.next(expected.start))))
     steps.done(servers)
     dns = create_dns_service(cluster, base.opts if cluster.update.lost_dns else steps.next())
     acl_jobs = prepared.acl_jobs or _run_acl_job(base, files, checked, after=[servers])
-    clients = create_clients(cluster, specs.clients, watched(checked.guard.clients(steps.beside(*acl_jobs))))
+    clients = create_clients(cluster, specs.clients, watched(with_hooks(hooks, "clients", steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
     evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)
     return Agents(servers, dns, files, expected, acl_jobs, evidence)
@@ -225,8 +237,8 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
     job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
     opts = protected(steps.next(job), when=cluster.update.protects_keys)
-    checks = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
-    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, checks, opts)
+    base.hooks.confirmations = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
+    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, with_hooks(base.hooks, "mark", opts))
     steps.done(healthy)
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
     # would wait for a leader.

@@ -13,7 +13,10 @@ from pulumi.runtime.proto.callback_pb2 import Callback
 from consul_cluster import ConsulCluster
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
+from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.agent_config import address_config, render
+from consul_cluster.state.migrations import read_record
+from consul_cluster.state.record import Record
 
 # Outputs that the mock providers compute. All other outputs are the inputs.
 PASSWORD = "p" * 64
@@ -167,6 +170,12 @@ def production(**changes: Any) -> Settings:
 def stash(name: str, value: Any) -> dict[str, Any]:
     """Return a Stash as the stack's state shows it, by URN."""
     return in_state("pulumi:index:Stash", name, {"input": value, "output": value})
+
+
+def record_of(values: dict[str, Any], mark: Any = None) -> Record:
+    """Return what the program reads from a state with this record and this mark."""
+    state = stash("consul", values) | (stash("consul-healthy", mark) if mark is not None else {})
+    return read_record(Naming("consul", "consul"), {urn: resource["outputs"] for urn, resource in state.items()})
 
 
 def server_addresses(namespace: str, parent: str = "", **servers: str) -> dict[str, Any]:

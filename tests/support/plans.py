@@ -10,11 +10,11 @@ import pulumi
 from consul_cluster.addons.all_add_ons import AddOns
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.lock import LOCK_TYPE
-from consul_cluster.state.update import update_of
 from consul_cluster.update import observe as facts_module
 from consul_cluster.update.decide import decide
-from consul_cluster.update.location import Found
-from consul_cluster.update.observe import Facts, observe
+from consul_cluster.update.observe import observe
+from consul_cluster.update.plan import Facts, Found
+from consul_cluster.update.this_update import update_of
 from tests.support.add_ons import added
 from tests.support.graph import in_state, stash
 

@@ -15,7 +15,7 @@ from consul_cluster.cli.rotation.steps import Target
 from consul_cluster.cli.server import Server
 from consul_cluster.cli.terminal import OperationError, TerminalError
 from consul_cluster.settings.generations import KEY_SETTINGS
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 
 SERVER = Server(Naming("consul", "shop"))
 TARGET = Target("blue", ["--config-file", "blue.yaml"], True, "consul", None)
@@ -71,9 +71,9 @@ class Stack:
         fingerprints = {"gossipKey": "fp1", "gossipKey-2": "fp2", "gossipKey-3": "fp3"}
         tokens = {"aclEnabled": True, "accessors": ["new", "management-2"], "revokedAccessors": ["old"]}
         record = {**fingerprints, **tokens, "serverReplicas": 3.0, **self.record}
-        found = RecordedCluster(SERVER.naming, {}, {"consul": record, "consul-healthy": self.confirmed})
+        found = RecordedCluster(SERVER.naming, {}, record_of(record, self.confirmed))
         certificates = {f"ca-{number}": f"CA {number}\n" for number in found.generations("caKeys")}
-        return RecordedCluster(found.naming, certificates, found.stashes)
+        return RecordedCluster(found.naming, certificates, found.record)
 
 
 def stack(setting: str, monkeypatch: pytest.MonkeyPatch) -> Stack:

@@ -14,12 +14,16 @@ from consul_cluster.addons.vault_ca.settings import VaultCa
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.basics.naming import Naming
-from consul_cluster.cli.status.drift import IGNORED, INPUTS
 from consul_cluster.cli.terminal import OperationError, run
 from consul_cluster.resources.trust.given_ca import given_cas
-from consul_cluster.settings.generations import generation_name
-from consul_cluster.state.record import MARK_SUFFIX, Mark
+from consul_cluster.settings.generations import generation_name, generations
+from consul_cluster.state.migrations import read_record
+from consul_cluster.state.record import Mark, Record
 from consul_cluster.state.stack_state import STASH_TYPE
+
+INPUTS = "__inputs"
+IGNORED = "__ignoreChanges"
+"""The keys under which a recorded object has its declaration, and the paths that Pulumi leaves to others."""
 
 # The CAs that the program makes are the only resources of this type in a ConsulCluster.
 _CA_TYPE = "tls:index/selfSignedCert:SelfSignedCert"
@@ -34,7 +38,6 @@ class RecordedCluster:
 
     `ca_certificates` has the PEM of each generation in `caKeys` by the name of the CA's key; it is empty if the
     stack has not created them yet.
-    `stashes` has the values that the stack keeps for its next update (consul_cluster.state.update), by name.
     `settings` are those that the last update declared, whether it succeeded or not.
     `acl_job` is the Job that creates the ACL tokens, as the stack declares it; None if the stack has none.
     `deployments` are the names of its Deployments.
@@ -43,26 +46,21 @@ class RecordedCluster:
 
     naming: Naming
     ca_certificates: Mapping[str, str]
-    stashes: Mapping[str, Any] = field(default_factory=dict[str, Any])
+    record: Record = field(default_factory=Record)
     settings: Mapping[str, Any] = field(default_factory=dict[str, Any], compare=False)
     acl_job: Mapping[str, Any] | None = field(default=None, compare=False)
     deployments: Sequence[str] = field(default=(), compare=False)
     objects: Sequence[Mapping[str, Any]] = field(default=(), compare=False, repr=False)
 
     @property
-    def record(self) -> Mapping[str, Any]:
-        """Return the settings and the keys' fingerprints of the last update; empty before the first one."""
-        return self.stashes.get(self.naming.name, {})
-
-    @property
     def confirmed(self) -> Mark:
         """Return what the last successful update confirmed of every agent."""
-        return Mark.read(self.stashes.get(f"{self.naming.name}{MARK_SUFFIX}"))
+        return self.record.mark or Mark()
 
     @property
     def server_pods(self) -> Sequence[str]:
         """Return the names of the servers' pods."""
-        return self.naming.server_pods(int(self.record["serverReplicas"]))
+        return self.naming.server_pods(self.record.server_replicas)
 
     @property
     def peers(self) -> Mapping[str, Mapping[str, Any]]:
@@ -90,7 +88,7 @@ class RecordedCluster:
     @property
     def declared_generations(self) -> Mapping[str, list[int]]:
         """Return the generations of each key, by its setting, that the last update declared."""
-        return Mark.read(self.settings).generations
+        return generations({**Mark().generations, **self.settings})
 
     @property
     def clients_may_trust_removed_cas(self) -> bool:
@@ -118,12 +116,14 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
                 }
                 for type_ in (STASH_TYPE, _CA_TYPE, _JOB_TYPE, _DEPLOYMENT_TYPE)
             }
-            stashes = {name: child["outputs"]["input"] for name, child in children[STASH_TYPE].items()}
+            record = read_record(naming, {child["urn"]: child["outputs"] for child in children[STASH_TYPE].values()})
+            if record.later_format:
+                raise OperationError(record.later_format)
             certificates = {name: child["outputs"]["certPem"] for name, child in children[_CA_TYPE].items()}
             yield RecordedCluster(
                 naming,
                 certificates | _given(naming, settings),
-                stashes,
+                record,
                 settings,
                 children[_JOB_TYPE].get(naming.acl, {}).get("inputs"),
                 [*children[_DEPLOYMENT_TYPE]],

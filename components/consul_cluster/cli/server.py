@@ -160,7 +160,7 @@ def in_words(context: str | None) -> str:
 def _first_answer(stack: str, cluster: RecordedCluster, context: str | None) -> tuple[Server, str]:
     """Return the first server that runs, and its CA certificates. Raises OperationError if none does."""
     failure = None
-    for pod in cluster.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
+    for pod in cluster.server_pods:
         server = Server(cluster.naming, pod, context=context)
         try:
             return server, server.run(CA_CERTIFICATES)

@@ -12,7 +12,6 @@ from consul_cluster.resources.consul.acl_tokens import (
     namespace_methods,
 )
 from consul_cluster.settings.generations import MANAGEMENT_KEYS
-from consul_cluster.state.record import ACCESSORS, REVOKED_ACCESSORS
 
 
 def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str | None:
@@ -22,7 +21,7 @@ def token_problem(stack: str, cluster: RecordedCluster, server: Server) -> str |
     """
     listed = server.call("acl/tokens")
     tokens = {token["AccessorID"]: token["Description"] for token in listed}
-    declared, revoked = set(cluster.record[ACCESSORS]), set(cluster.record[REVOKED_ACCESSORS])
+    declared, revoked = cluster.record.accessors
     own = server.call("acl/token/self")["AccessorID"]
     # A leader creates a management token with a random accessor ID. It replaces one of the declared tokens.
     initial = {accessor for accessor, text in tokens.items() if text == INITIAL_MANAGEMENT}

@@ -43,7 +43,7 @@ class DeclaredCluster:
 
     @property
     def record(self) -> Mapping[str, Any]:
-        """Return what the component recorded about the cluster (components/consul_cluster/state/update.py)."""
+        """Return what the component recorded about the cluster (components/consul_cluster/state/record.py)."""
         found = next((part for part in self.parts if part.type == _STASH and part.name == self.name), None)
         return mapping(found.get("input")) if found else {}
 

@@ -5,7 +5,7 @@ that documents it. Error messages, Pulumi.yaml, docs/reference/settings.md, the 
 derived from these fields (`make docs` writes the files).
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from typing import Any, Self
 
 from pydantic import model_validator
@@ -117,7 +117,8 @@ class CoreSettings(
 
     @model_validator(mode="after")
     def _refuse_conflicts(self) -> Self:
-        self._refuse(self._of_all_topics("_conflicts"))
+        if problems := [*map(self._explained, self._of_all_topics("_conflicts"))]:
+            raise SettingsError(problems)
         return self
 
     def doubtful(self) -> Iterator[Problem]:
@@ -132,20 +133,20 @@ class CoreSettings(
                 reason = 'a number without a unit means whole cores: write thousandths, such as "500m" for half a core'
                 yield self.problem(name, cpu, path=f"{path}.requests.cpu")._replace(allowed="", reason=reason)
 
+    def unfit_for_new_cluster(self) -> list[Problem]:
+        """Return the values that only a running cluster may keep."""
+        return [*map(self._explained, self._of_all_topics("_unfit_for_new_cluster")), *self.doubtful()]
+
     def check_new_cluster(self) -> None:
-        """Raise SettingsError if there is a value that only a running cluster may keep."""
-        self._refuse(self._of_all_topics("_unfit_for_new_cluster"), self.doubtful())
+        """Raise SettingsError if there is such a value."""
+        if problems := self.unfit_for_new_cluster():
+            raise SettingsError(problems)
 
     def _of_all_topics(self, method: str) -> Iterator[Conflict]:
         """Yield the conflicts of each class that defines this method, in the order of their fields."""
         for topic in reversed(type(self).__mro__):
             if method in vars(topic):
                 yield from vars(topic)[method](self)
-
-    def _refuse(self, conflicts: Iterable[Conflict], others: Iterable[Problem] = ()) -> None:
-        """Raise SettingsError if there is any conflict or other problem."""
-        if problems := [*map(self._explained, conflicts), *others]:
-            raise SettingsError(problems)
 
     def _explained(self, conflict: Conflict) -> Problem:
         """Return the problem for a conflict. The culprit is a setting that differs from its default."""

@@ -254,7 +254,8 @@ def _decoded(text: str, entry: Entry) -> Any:
         (value,) = _JSON.validate_json(f"[{text}]")
     except ValueError:
         return _from_yaml(text)
-    return value
+    # The constructor would take None for the default.
+    return text if value is None else value
 
 
 def _is_default(text: str, entry: Entry) -> bool:

@@ -8,6 +8,7 @@ from consul_cluster.basics.identity import COMPONENT_TYPE, REPLICAS_ANNOTATION
 from consul_cluster.engine.stack import State
 
 STASH_TYPE = "pulumi:index:Stash"
+NAMESPACE_TYPE = "kubernetes:core/v1:Namespace"
 CONFIG_MAP_TYPE = "kubernetes:core/v1:ConfigMap"
 SECRET_TYPE = "kubernetes:core/v1:Secret"  # noqa: S105 - a type
 

@@ -1,32 +1,27 @@
-"""Choose the servers' volumes if the settings name none: docs/adr/0052-choose-the-volumes-once.md. Pure."""
+"""Choose what the settings leave to Kubernetes: the volumes, the images, and the Ingress. Pure."""
 
 from collections.abc import Sequence
 from itertools import cycle, islice
 from typing import TypeVar
 
-from consul_cluster.basics.identity import LOCAL_DISK_LABELS
+from consul_cluster.basics.identity import LOCAL_DISK_LABELS, LOCAL_IMAGE_LABEL
 from consul_cluster.resources.kubernetes.platform import Classes, Platform, listed
-from consul_cluster.settings import CoreSettings, SettingsError
-from consul_cluster.settings.problems import Problem
+from consul_cluster.settings import CoreSettings
 from consul_cluster.state.update import Update
-
-_LABEL = ",".join(f"{key}={value}" for key, value in LOCAL_DISK_LABELS.items())
-
 
 S = TypeVar("S", bound=CoreSettings)
 
 
-def with_storage(settings: S, update: Update, platform: Platform, *, depends: bool = False) -> S:
-    """Return the settings with a StorageClass or with nodes. With neither, Kubernetes assigns its default class.
+def with_storage(settings: S, update: Update, platform: Platform) -> S:
+    """Return the settings with a StorageClass or with nodes: docs/adr/0052-choose-the-volumes-once.md.
 
-    Raises SettingsError if Kubernetes has no place for the data, unless the component `depends` on other resources,
-    which may create one.
+    With neither, Kubernetes assigns its default class.
     """
     if settings.names_storage:
         return settings
-    storage_class, nodes = update.storage_class, update.last.values.get("storageNodes", ())
+    storage_class, nodes = update.storage_class, update.last.storage_nodes
     if not update.healthy and not _can_be_kept(update, platform):
-        storage_class, nodes = _choose(settings, platform, depends=depends)
+        storage_class, nodes = _choose(settings, platform)
     # Further servers share the nodes of the first ones.
     nodes = tuple(islice(cycle(nodes), max(len(nodes), settings.server_replicas)))
     return settings.model_copy(update={"storage_class": storage_class, "storage_nodes": nodes})
@@ -34,28 +29,20 @@ def with_storage(settings: S, update: Update, platform: Platform, *, depends: bo
 
 def _can_be_kept(update: Update, platform: Platform) -> bool:
     """Return whether an earlier attempt has chosen nodes or a class that Kubernetes has, as far as is known."""
-    if chosen := update.last.values.get("storageNodes"):
+    if chosen := update.last.storage_nodes:
         nodes = platform.nodes
         return not isinstance(nodes, Sequence) or {*chosen} <= {node.hostname for node in nodes}
     classes = platform.storage_classes
     return update.storage_class in classes.names if isinstance(classes, Classes) else bool(update.storage_class)
 
 
-def _choose(settings: CoreSettings, platform: Platform, *, depends: bool) -> tuple[str, Sequence[str]]:
+def _choose(settings: CoreSettings, platform: Platform) -> tuple[str, Sequence[str]]:
     nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
     if with_disk := [node for node in nodes if node.matches(settings.node_selector | LOCAL_DISK_LABELS)]:
         usable = [node for node in with_disk if not node.obstacle(settings)] or with_disk
         return "", [node.hostname for node in usable[: settings.server_replicas]]
-    if not isinstance(classes := platform.storage_classes, Classes):
-        return "", ()
-    if not classes.default and not depends:
-        remedy = "Set storageClass" if classes.names else "Install a provisioner of volumes"
-        other = f"create the directory {settings.storage_path} on nodes, and run kubectl label node NAME {_LABEL}"
-        if unselected := [node.name for node in nodes if node.matches(LOCAL_DISK_LABELS)]:
-            other = f"change nodeSelector, which matches none of the nodes with a disk: {listed(unselected)}"
-        reason = f"this Kubernetes has no default StorageClass; it has {listed(classes.names)}. {remedy}; or {other}"
-        raise SettingsError([Problem("storageClass", None, "", reason)])
-    return classes.default, ()
+    classes = platform.storage_classes
+    return classes.default if isinstance(classes, Classes) else "", ()
 
 
 def described_storage(chosen: CoreSettings) -> str:
@@ -66,3 +53,31 @@ def described_storage(chosen: CoreSettings) -> str:
     elif chosen.storage_class:
         place = f"the StorageClass {chosen.storage_class}"
     return f"The servers' volumes: {place}. The stack keeps this choice"
+
+
+def local_images(settings: CoreSettings, platform: Platform) -> dict[str, str]:
+    """Return the images that take the place of defaults on the local Kubernetes, by the setting's name.
+
+    That Kubernetes cannot pull images, so its nodes have a label with the tag of each image that they have.
+    """
+    nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
+    images: dict[str, str] = {}
+    for entry in settings.entries():
+        if entry.setting.built_locally and entry.name not in settings.model_fields_set:
+            repository, _, default = entry.default.rpartition(":")
+            tags = {node.labels.get(LOCAL_IMAGE_LABEL + repository.rpartition("/")[2], default) for node in nodes}
+            if len(tags) == 1 and tags != {default}:
+                images[entry.name] = f"{repository}:{tags.pop()}"
+    return images
+
+
+def without_local_ingress(settings: CoreSettings, platform: Platform) -> CoreSettings:
+    """Return the settings without an Ingress that is meant for the local Kubernetes, if this is another one.
+
+    The AWS Load Balancer Controller refuses every Ingress whose class does not exist:
+    https://github.com/kubernetes-sigs/aws-load-balancer-controller/pull/1902
+    """
+    classes = platform.ingress_classes
+    if settings.ingress_is_local and isinstance(classes, Classes) and settings.ingress_class not in classes.names:
+        return settings.model_copy(update={"ingress_enabled": False})
+    return settings

@@ -4,7 +4,7 @@ import os
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 from datetime import UTC, datetime
 from typing import Any, TypeVar
 
@@ -16,7 +16,7 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.engine.output_values import result_of
 from consul_cluster.engine.provider_config import kubectl_of, provider_renders
 from consul_cluster.engine.stack import State, is_connected, read_state, require_engine
-from consul_cluster.resources.contribution import Contribution, Question
+from consul_cluster.resources.contribution import Contribution, Inquiry, Question
 from consul_cluster.resources.kubernetes.platform import (
     GKE_HEALTH_CHECKS,
     Api,
@@ -27,57 +27,31 @@ from consul_cluster.resources.kubernetes.platform import (
     needed_apis,
     nodes_in,
 )
+from consul_cluster.resources.kubernetes.references import (
+    SUBJECT,
+    Reference,
+    by_place,
+    core_references,
+    public_values,
+    read_missing,
+)
 from consul_cluster.resources.lock import LOCK_TYPE, lock_obstacle
 from consul_cluster.settings import CoreSettings
-from consul_cluster.state.record import read_record
-from consul_cluster.state.update import ADOPTS, Update, update_of
+from consul_cluster.state.migrations import read_record
+from consul_cluster.state.update import ADOPTS, Update
+from consul_cluster.update.choices import local_images
 from consul_cluster.update.interrupted import interrupted_workloads
 from consul_cluster.update.live.findings import by_name
 from consul_cluster.update.live.obstacles import read_members, read_volumes
-from consul_cluster.update.location import Found, locate
-from consul_cluster.update.ownership import own_state
+from consul_cluster.update.ownership import locate, own_state
+from consul_cluster.update.plan import Facts
 from consul_cluster.update.project import project_notes, project_warnings
-from consul_cluster.update.rules.missing_objects import with_missing_objects
-from consul_cluster.update.rules.platform import local_images
+from consul_cluster.update.this_update import update_of
 from consul_cluster.update.unknown_settings import with_last_values
 
 _MOST_PROCESSES = 8
 
 S = TypeVar("S", bound=CoreSettings)
-
-
-@dataclass(frozen=True)
-class Facts:
-    """What `decide` needs. `update` and `added` follow from the state and the settings, and say what to ask."""
-
-    naming: Naming
-    state: State
-    """The cluster's part of the stack's state."""
-    update: Update
-    added: Contribution
-    now: datetime
-    opts: pulumi.ResourceOptions = field(default_factory=pulumi.ResourceOptions)
-    """The options of the component."""
-    connected: bool = True
-    """False under mocks, and in a preview that has no cluster."""
-    renders: bool = False
-    """Whether the provider only writes files."""
-    project_warnings: Sequence[str] = ()
-    project_notes: Sequence[str] = ()
-    platform: Platform = field(default_factory=Platform)
-    objects: Sequence[Object] = ()
-    """The workloads, Jobs, Services, ConfigMaps, claims, volumes and server pods of a healthy cluster, if known."""
-    found: Found | None = None
-    """Whose cluster the provider's Kubernetes has; None if that is unknown, or if no update has deployed keys yet."""
-    lock_obstacle: str | KubectlError = ""
-    """Why Kubernetes would refuse the lock, or was not asked; empty if it would not, or if none is to be added."""
-    previews: bool = False
-    local_images: Mapping[str, str] = field(default_factory=dict[str, str])
-    """The images of the local Kubernetes that take the place of defaults, by the setting's name."""
-    interrupted: Mapping[str, Object] = field(default_factory=dict[str, Object])
-    """The workloads that an interrupted update has changed, by URN. `state` has them too."""
-    answers: Mapping[Question, Any] = field(default_factory=dict[Question, Any], repr=False)
-    """The answer to each question, or a KubectlError."""
 
 
 def observe(
@@ -100,7 +74,7 @@ def _observe(
 ) -> Facts:
     naming, connected = Naming(name, settings.namespace), is_connected()
     update = update_of(name, settings, state, adopts=ADOPTS in os.environ, connected=connected)
-    added = with_missing_objects(contribute(naming, settings, update), settings)
+    added = with_references(contribute(naming, settings, update), settings)
     apis = tuple(api for api in (*added.apis, *needed_apis(settings)) if api.resource_type not in update.types)
     needs_class = update.new_volumes and not settings.storage_nodes
     platform = (
@@ -122,7 +96,7 @@ def _observe(
         return replace(facts, local_images=images)
     objects = None if own is None or isinstance(answers[own], KubectlError) else answers[own]
     # Another namespace has its own refusal.
-    has_keys = update.filled_secrets or (update.healthy and update.last.values["namespace"] == naming.namespace)
+    has_keys = update.filled_secrets or (update.healthy and update.last.namespace == naming.namespace)
     interrupted = interrupted_workloads(state, objects or ())
     return Facts(
         naming,
@@ -143,6 +117,20 @@ def _observe(
         interrupted=interrupted,
         answers=answers,
     )
+
+
+def with_references(added: Contribution, settings: CoreSettings) -> Contribution:
+    """Return the add-ons' contribution with an inquiry about the objects that settings name.
+
+    Missing ones are not refused: another resource of the program may create them, and a new namespace has none yet.
+    """
+
+    def absences(answers: Sequence[Sequence[Reference] | KubectlError]) -> list[str]:
+        return [each.absence() for missing in answers if not isinstance(missing, KubectlError) for each in missing]
+
+    references = [*core_references(public_values(settings), settings.namespace), *added.references]
+    questions = [Question(SUBJECT, read_missing, (group,)) for group in by_place(references)]
+    return replace(added, inquiries=[*added.inquiries, Inquiry(questions, absences)])
 
 
 def _ask(

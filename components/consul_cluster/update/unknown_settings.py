@@ -5,10 +5,10 @@ from typing import Any, TypeVar
 
 from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.placeholders import PLACEHOLDER, needed
-from consul_cluster.state.record import SECRET_KEYS, Record, recorded_settings
+from consul_cluster.state.record import Record, recorded_settings
+from consul_cluster.update.finding import Finding
 
 S = TypeVar("S", bound=CoreSettings)
-T = TypeVar("T", str, Problem)
 
 
 def assumed_values(settings: CoreSettings, last: Record) -> dict[str, Any]:
@@ -19,7 +19,7 @@ def assumed_values(settings: CoreSettings, last: Record) -> dict[str, Any]:
 
 def with_last_values(settings: S, last: Record) -> S:
     """Return the settings with the assumed values. One that was a secret stays one."""
-    return settings.with_values(assumed_values(settings, last), last.values.get(SECRET_KEYS, ()))
+    return settings.with_values(assumed_values(settings, last), last.secret_keys)
 
 
 def needed_values(settings: CoreSettings, last: Record) -> list[Problem]:
@@ -27,13 +27,11 @@ def needed_values(settings: CoreSettings, last: Record) -> list[Problem]:
     return [needed(key) for key in _defaulted(settings, last)] if last.values else []
 
 
-def about_known(settings: CoreSettings, findings: Iterable[T]) -> list[T]:
+def about_known(settings: CoreSettings, findings: Iterable[Finding]) -> list[Finding]:
     """Return the findings, except those about a placeholder."""
     unknown = settings.origin.unknown
     return [
-        finding
-        for finding in findings
-        if not (unknown and PLACEHOLDER.search(str(finding))) and getattr(finding, "key", "") not in unknown
+        each for each in findings if not (unknown and PLACEHOLDER.search(each.text)) and each.setting not in unknown
     ]
 
 

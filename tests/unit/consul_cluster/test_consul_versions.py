@@ -3,6 +3,7 @@
 import re
 from typing import Any
 
+import pulumi
 import pytest
 
 from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
@@ -12,8 +13,8 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.outside_agents import outside_config
 from consul_cluster.resources.kubernetes.platform import Node, Platform
 from consul_cluster.settings import SettingsError
+from consul_cluster.update.choices import local_images
 from consul_cluster.update.decide import decide
-from consul_cluster.update.rules.platform import local_images
 from tests.support.add_ons import added, config_problems, configs_of
 from tests.support.graph import development
 from tests.support.plans import facts_of, healthy_state, observed_plan
@@ -134,7 +135,7 @@ def test_an_upgrade_that_cannot_look_at_the_pods_warns_and_checks_the_setting(mo
 
     assert upgrade_from("2.1.0") == []
     with pytest.raises(
-        SettingsError, match=r"needs Envoy 1\.37 or later, and an older one is in envoyImage\. Set image"
+        pulumi.RunError, match=r"needs Envoy 1\.37 or later, and an older one is in envoyImage\. Set image"
     ):
         upgrade_from("1.22.7")
     assert upgrade_from("1.22.7", envoy("v1.37.0")) == [

@@ -122,7 +122,7 @@ def test_the_example_fits_the_schema(schema: dict[str, Any]) -> None:
 
 def test_the_requirements_are_the_imported_packages_in_tested_versions() -> None:
     files = [path for folder in ("components", "plugin") for path in (ROOT / folder).rglob("*.py")]
-    sources = [path.read_text() for path in files if not {"operations", "policy"} & {*path.parts}]
+    sources = [path.read_text() for path in files if not {"cli", "policy"} & {*path.parts}]
     modules = {name for source in sources for name in re.findall(r"^\s*(?:import|from) (\w+)", source, re.MULTILINE)}
     imported = {name.replace("_", "-") for name in modules - sys.stdlib_module_names - {"consul_cluster", "plugin"}}
     requirements = (ROOT / "plugin" / "requirements.txt").read_text().splitlines()[1:]

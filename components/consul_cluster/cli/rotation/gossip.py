@@ -33,8 +33,8 @@ def _proof(target: Target, cluster: RecordedCluster, server: Server) -> str:
     Raises OperationError if a member differs.
     """
     (generation,) = cluster.generations(GOSSIP_KEYS)
-    wanted = cluster.record[generation_name(GOSSIP_KEY, generation)]
-    count = len(cluster.server_pods) + len(server.clients()) + len(cluster.record.get("outsideAgents", ()))
+    wanted = cluster.record.fingerprints[generation_name(GOSSIP_KEY, generation)]
+    count = len(cluster.server_pods) + len(server.clients()) + len(cluster.record.outside_agents)
     found = [line.split() for line in server.run(_KEY_COUNTS).splitlines()]
     if found != [[wanted, *[str(count)] * 3]]:
         keys = (f"of {members} members, {have} accept and {use} use {key}" for key, members, have, use in found)

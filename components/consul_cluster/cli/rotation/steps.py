@@ -18,7 +18,6 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster, cluster_of
 from consul_cluster.cli.terminal import OperationError, TerminalError, run, run_in_terminal
 from consul_cluster.settings.generations import GOSSIP_KEYS
 from consul_cluster.settings.value_types import Generations
-from consul_cluster.state.record import CONFIGURED_KEYS
 from consul_cluster.update.rules.changes import refusals
 
 Step = Mapping[str, list[int]]
@@ -56,7 +55,7 @@ class Target:
 
     def key(self, setting: str, cluster: RecordedCluster) -> str:
         """Return the key from which the program reads a setting. Raises OperationError if it reads none."""
-        key = cluster.record.get(CONFIGURED_KEYS, {}).get(setting)
+        key = cluster.record.configured_keys.get(setting)
         # A program may also read the key by itself.
         if key is None and f"{self.project}:{setting}" in self.config():
             return f"{self.project}:{setting}"

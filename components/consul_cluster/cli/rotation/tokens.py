@@ -9,7 +9,6 @@ from consul_cluster.cli.server import Server
 from consul_cluster.cli.terminal import OperationError
 from consul_cluster.cli.token_check import token_problem
 from consul_cluster.settings.generations import TOKEN_SETTINGS
-from consul_cluster.state.record import ACCESSORS, REVOKED_ACCESSORS
 
 
 def token_steps(current: Step, confirmed: Mapping[str, Sequence[int]]) -> list[Step]:
@@ -58,7 +57,7 @@ def rotate_tokens(target: Target, server: Server, settings: Sequence[str]) -> st
     """
 
     def plan(current: Step, cluster: RecordedCluster) -> Sequence[Step]:
-        if not cluster.record["aclEnabled"]:
+        if not cluster.record.acl_enabled:
             raise OperationError(f"The cluster of stack {target.stack} has no tokens: aclEnabled is false")
         return token_steps(current, {setting: cluster.generations(setting) for setting in TOKEN_SETTINGS})
 
@@ -88,5 +87,5 @@ def _proof(target: Target, cluster: RecordedCluster, server: Server) -> str:
     """
     if wrong := token_problem(target.stack, cluster, server):
         raise OperationError(wrong)
-    declared, revoked = cluster.record[ACCESSORS], cluster.record[REVOKED_ACCESSORS]
+    declared, revoked = cluster.record.accessors
     return f"Consul has all {len(declared)} declared tokens, and none of the {len(revoked)} revoked ones"

@@ -18,7 +18,7 @@ def renew_streams(server: Server, cluster: RecordedCluster) -> bool:
     """Restart the servers one at a time, if there is a mesh. Return whether they restarted, and warn on failure."""
     if not cluster.settings.get("meshNamespaces"):
         return False
-    pods = server.naming.server_pods(int(cluster.record.get("serverReplicas", 1)))
+    pods = cluster.server_pods
     try:
         for number, pod in enumerate(pods, 1):
             print(f"Restarting server {number} of {len(pods)} for the mesh, when all are ready: {pod}", flush=True)

@@ -33,7 +33,7 @@ def own_tokens(server: Server, cluster: RecordedCluster) -> Generator[Callable[[
     It runs the script of the ACL Job in a pod that has already started, so nothing that it needs can be missing when
     the data has been replaced. Raises OperationError if the pod does not start.
     """
-    if not cluster.record["aclEnabled"]:
+    if not cluster.record.acl_enabled:
         yield lambda: None
         return
     template = _acl_job(server, cluster)["spec"]["template"]

@@ -70,7 +70,7 @@ def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:
     """Yield a message for each server that the restore has deadlocked (agents/README.md, Deadlocks in Consul)."""
     if tag_version(cluster.confirmed.image) >= _WITHOUT_DEADLOCK:
         return
-    for pod in server.naming.server_pods(int(cluster.record.get("serverReplicas", 1))):
+    for pod in cluster.server_pods:
         # A server that does not run gets the data when it starts.
         with suppress(OperationError):
             if replace(server, pod=pod).run(_HANGS, server.url("health/service/consul?stale")):

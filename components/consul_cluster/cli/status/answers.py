@@ -34,7 +34,7 @@ from consul_cluster.resources.kubernetes.pod_state import READY, pod_state
 from consul_cluster.resources.kubernetes.scripts import read_program
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.settings.generations import GOSSIP_KEYS, generation_name
-from consul_cluster.state.record import ACCESSORS, GOSSIP_KEY
+from consul_cluster.state.record import GOSSIP_KEY
 from consul_cluster.update.live.findings import by_name
 
 # For Kubernetes' API, and for a pod that is not ready: Kubernetes tries for 30 s to reach a node that is gone.
@@ -201,7 +201,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
 def _paths(cluster: RecordedCluster) -> Iterator[str]:
     """Yield what the status reads from Consul's API."""
     yield from ("agent/members", "operator/raft/configuration?stale")
-    if cluster.record.get(ACCESSORS):
+    if cluster.record.accessors.declared:
         yield from ("acl/tokens", "acl/token/self", "acl/auth-methods")
     if cluster.settings.get("apiGateways"):
         yield from ("config/http-route?stale", "config/tcp-route?stale")
@@ -284,7 +284,7 @@ def peerings_of(server: Server) -> Peerings | None:
 
 def _token_problem(stack: str, cluster: RecordedCluster, server: Server, *, leads: bool) -> str | None:
     # Without ACLs there are none. The record of an earlier version does not have them.
-    if not cluster.record.get(ACCESSORS):
+    if not cluster.record.accessors.declared:
         return None
     try:
         return token_problem(stack, cluster, server)
@@ -312,7 +312,7 @@ def _environment(cluster: RecordedCluster, pods: Collection[str]) -> dict[str, s
     naming = cluster.naming
     servers = naming.server_pods(int(cluster.settings["serverReplicas"]))
     fingerprints = [
-        cluster.record.get(generation_name(GOSSIP_KEY, generation), "")
+        cluster.record.fingerprints.get(generation_name(GOSSIP_KEY, generation), "")
         for generation in cluster.generations(GOSSIP_KEYS)
     ]
     return {

@@ -14,11 +14,8 @@ from typing import Any
 
 from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.basics.kubectl import Object
+from consul_cluster.cli.recorded_clusters import IGNORED, INPUTS
 from consul_cluster.resources.kubernetes.annotations import PATCH_FORCE
-
-INPUTS = "__inputs"
-IGNORED = "__ignoreChanges"
-"""The keys under which a recorded object has its declaration, and the paths that Pulumi leaves to others."""
 
 _PULUMI = "pulumi-kubernetes"
 _NAMED_FIELDS = 3

@@ -136,7 +136,7 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
     """Yield the declared agents, and then the others that have a pod or have not left the cluster."""
     members: dict[str, str] = {member["Name"]: _MEMBER_STATUS[member["Status"]] for member in answers.members}
     raft_peers = {peer["Node"]: peer for peer in answers.raft_peers}
-    outside = cluster.record.get("outsideAgents", ())
+    outside = cluster.record.outside_agents
     declared = [*_declared(cluster, answers), *outside]
     not_left = [name for name, member in members.items() if member != "left"]
     others = {*answers.pods, *raft_peers, *not_left} - {*declared}

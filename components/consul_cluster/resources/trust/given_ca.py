@@ -95,6 +95,14 @@ def given_cas(certificates: Mapping[str, str], generations: Iterable[int]) -> di
     }
 
 
+def readable_cas(settings: CoreSettings) -> dict[int, GivenCa]:
+    """Return the given CAs in `ca_keys`; none if one cannot be read, which `unusable_cas` reports."""
+    try:
+        return given_cas(settings.ca_certificates, settings.ca_keys)
+    except ValueError:
+        return {}
+
+
 def vouches(old: str, new: str) -> bool:
     """Return whether the CA `old` has the key of the CA `new`, or has signed it. Both are certificates in PEM."""
     trusted, certificate = (x509.load_pem_x509_certificate(pem.encode()) for pem in (old, new))

@@ -22,7 +22,6 @@ from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.generations import CA_KEYS, GOSSIP_KEYS, TOKEN_SETTINGS, generation_name
 from consul_cluster.state.record import ACL_SEED, CA_KEY, GOSSIP_KEY
 from consul_cluster.state.update import Update
-from consul_cluster.update.hooks.guard import created_once
 
 CURVE = "P256"
 
@@ -99,10 +98,9 @@ def create_keys(
     """
     before, declared = update.generations, settings.generations
 
-    def options(recorded: str, generation: int, *names: str) -> pulumi.ResourceOptions:
+    def options(generation: int, *names: str) -> pulumi.ResourceOptions:
         in_use = any(generation == before[name][0] == declared[name][0] for name in names)
-        once = created_once(update, generation_name(recorded, generation), opts)
-        return protected(once, when=update.protects_keys and in_use)
+        return protected(opts, when=update.protects_keys and in_use)
 
     def ca_key(generation: int) -> CaKey:
         if generation in given:
@@ -115,17 +113,17 @@ def create_keys(
             generation_name(f"{name}-ca", generation),
             algorithm="ECDSA",
             ecdsa_curve=CURVE,
-            opts=options(CA_KEY, generation, CA_KEYS),
+            opts=options(generation, CA_KEYS),
         )
         return CaKey(computed(key.public_key_pem), computed(key.private_key_pem))
 
     ca = {generation: ca_key(generation) for generation in settings.ca_keys}
     gossip = {
-        generation: _password(f"{name}-gossip", generation, options(GOSSIP_KEY, generation, GOSSIP_KEYS))
+        generation: _password(f"{name}-gossip", generation, options(generation, GOSSIP_KEYS))
         for generation in settings.gossip_keys
     }
     acl = {
-        generation: _password(f"{name}-acl", generation, options(ACL_SEED, generation, *TOKEN_SETTINGS))
+        generation: _password(f"{name}-acl", generation, options(generation, *TOKEN_SETTINGS))
         for generation in sorted({generation for name in TOKEN_SETTINGS for generation in declared[name]})
     }
     # Also without snapshots: if they are turned off and on again, the password must be the same.
@@ -134,6 +132,13 @@ def create_keys(
         for generation in range(1, settings.snapshot_key + 1)
     }
     return Keys(ca, {generation: key.apply(gossip_key) for generation, key in gossip.items()}, acl, snapshot)
+
+
+def fingerprint_name(name: str, resource: str) -> str:
+    """Return the name under which the record has the key with this resource name; empty if it has none. Pure."""
+    kind, dash, generation = resource.removeprefix(f"{name}-").partition("-")
+    recorded = {"ca": CA_KEY, "gossip": GOSSIP_KEY, "acl": ACL_SEED}
+    return f"{recorded[kind]}{dash}{generation}" if kind in recorded else ""
 
 
 def _password(name: str, generation: int, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:

@@ -10,8 +10,8 @@ from consul_cluster.basics.naming import Naming
 from consul_cluster.engine.hooks import hooked, resource_hook
 from consul_cluster.engine.output_values import hook_value
 from consul_cluster.settings import CoreSettings
-from consul_cluster.update.decide import Plan
 from consul_cluster.update.interrupted import WORKLOAD_TYPES
+from consul_cluster.update.plan import Plan
 
 _NAMED_FIELDS = 3
 

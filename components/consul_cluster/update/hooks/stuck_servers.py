@@ -4,34 +4,16 @@ The check's pod may not call Kubernetes. It decides by itself whether the update
 """
 
 import asyncio
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
-from consul_cluster.basics.identity import AGENT, selector
-from consul_cluster.basics.kubectl import Kubectl, Object, answer
+from consul_cluster.basics.identity import selector
+from consul_cluster.basics.kubectl import Kubectl, answer
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.jobs.preflight import STUCK_FILE
-from consul_cluster.resources.kubernetes.pod_state import crash, pod_state
-from consul_cluster.update.live.findings import by_name
+from consul_cluster.update.live.findings import stuck_servers
 
 _SECONDS = 2
 _LOOKS = 60
-
-
-def stuck_servers(servers: Sequence[str], objects: Sequence[Object]) -> Iterator[str]:
-    """Yield why each of the servers cannot be scheduled, or keeps crashing. Pure.
-
-    The last server may crash, because a rolling update begins with it, and may repair it.
-    """
-    pods = by_name(objects, "Pod")
-    for name in (name for name in servers if name in pods):
-        pod = pods[name]
-        containers = pod["status"].get("containerStatuses", ())
-        restarts = sum(container["restartCount"] for container in containers if container["name"] == AGENT)
-        has_node = "nodeName" in pod["spec"] or "nominatedNodeName" in pod["status"]
-        if not has_node and pod_state(pod).startswith("Pending: "):
-            yield f"{name} cannot be scheduled. {pod_state(pod)}"
-        elif restarts > 1 and name != servers[-1] and (how := crash(pod)):
-            yield f"{name} keeps crashing. {how}"
 
 
 async def report_stuck_servers(kubectl: Kubectl, naming: Naming, servers: Sequence[str]) -> None:

@@ -3,20 +3,12 @@
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.kubectl import Object
 from consul_cluster.basics.naming import Naming
+from consul_cluster.resources.kubernetes.pod_state import crash, pod_state
 from consul_cluster.state.stack_state import addresses_in
-
-
-class Finding(NamedTuple):
-    """A cause with its way out. If it is not `certain`, it is only a warning."""
-
-    text: str
-    certain: bool = True
-    missing: str = ""
-    """The name of the object that is gone, if that is the cause."""
-    server: str = ""
-    """The server that it affects, unless it affects all."""
+from consul_cluster.update.finding import Finding
 
 
 class Move(NamedTuple):
@@ -81,6 +73,23 @@ def detached_pods(servers: Object, objects: Sequence[Object]) -> Iterator[Findin
                 f"{namespace} label --overwrite pod {name} {labels}",
                 server=name,
             )
+
+
+def stuck_servers(servers: Sequence[str], objects: Sequence[Object]) -> Iterator[str]:
+    """Yield why each of the servers cannot be scheduled, or keeps crashing.
+
+    The last server may crash, because a rolling update begins with it, and may repair it.
+    """
+    pods = by_name(objects, "Pod")
+    for name in (name for name in servers if name in pods):
+        pod = pods[name]
+        containers = pod["status"].get("containerStatuses", ())
+        restarts = sum(container["restartCount"] for container in containers if container["name"] == AGENT)
+        has_node = "nodeName" in pod["spec"] or "nominatedNodeName" in pod["status"]
+        if not has_node and pod_state(pod).startswith("Pending: "):
+            yield f"{name} cannot be scheduled. {pod_state(pod)}"
+        elif restarts > 1 and name != servers[-1] and (how := crash(pod)):
+            yield f"{name} keeps crashing. {how}"
 
 
 def service_addresses(objects: Sequence[Object]) -> dict[str, str]:

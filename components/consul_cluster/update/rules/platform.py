@@ -5,15 +5,54 @@ A missing StorageClass, API or storage node is refused. Too few nodes are only a
 
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_IMAGE_LABEL, PROJECT, ZONE_LABEL
+from consul_cluster.basics.identity import HOSTNAME_LABEL, LOCAL_DISK_LABELS, PROJECT, ZONE_LABEL
 from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.quorum import FAILURE_DOMAINS
 from consul_cluster.resources.kubernetes.platform import Classes, Node, Platform, listed
+from consul_cluster.resources.lock import unlocked
 from consul_cluster.settings import CoreSettings, Problem
 from consul_cluster.settings.problems import NOT_SHOWN
 from consul_cluster.state.update import Update
+from consul_cluster.update.finding import Finding, errors, warnings
+from consul_cluster.update.plan import Facts, Plan
 
 _OPENSHIFT_LABEL = "node.openshift.io/os_id"
+_DISK_LABEL = ",".join(f"{key}={value}" for key, value in LOCAL_DISK_LABELS.items())
+
+
+def offered(plan: Plan, facts: Facts) -> Iterator[Finding]:
+    """Yield what Kubernetes lacks. Resources on which the component depends may create it."""
+    for finding in errors(platform_problems(plan.settings, plan.update, facts.platform)):
+        unless = f"Unless a resource in depends_on changes this, {finding.text}"
+        yield finding._replace(text=unless, certain=False) if plan.depends else finding
+    yield from warnings(platform_warnings(plan.settings, plan.update, facts.platform))
+
+
+def place_for_data(plan: Plan, facts: Facts) -> Iterator[Finding]:
+    """Yield an error if the settings name no volumes, and Kubernetes offers none."""
+    settings, classes = plan.settings, facts.platform.storage_classes
+    if settings.names_storage or plan.update.healthy or plan.depends or not isinstance(classes, Classes):
+        return
+    remedy = "Set storageClass" if classes.names else "Install a provisioner of volumes"
+    other = f"create the directory {settings.storage_path} on nodes, and run kubectl label node NAME {_DISK_LABEL}"
+    nodes = facts.platform.nodes if isinstance(facts.platform.nodes, Sequence) else ()
+    if unselected := [node.name for node in nodes if node.matches(LOCAL_DISK_LABELS)]:
+        other = f"change nodeSelector, which matches none of the nodes with a disk: {listed(unselected)}"
+    reason = f"this Kubernetes has no default StorageClass; it has {listed(classes.names)}. {remedy}; or {other}"
+    yield from errors([Problem("storageClass", None, "", reason)])
+
+
+def lock(plan: Plan, facts: Facts) -> Iterator[Finding]:
+    """Warn if production gets no lock. In development, that is only a note."""
+    return warnings(missing_lock(plan.settings, facts) if plan.settings.production else ())
+
+
+def missing_lock(settings: CoreSettings, facts: Facts) -> Iterator[str]:
+    """Yield why the cluster gets no lock. A preview that got no answer leaves the question to the update."""
+    obstacle = facts.lock_obstacle
+    is_open = isinstance(obstacle, KubectlError) and (facts.previews or not facts.connected)
+    if settings.lock_enabled and obstacle and not is_open:
+        yield unlocked(settings, str(obstacle))
 
 
 def platform_problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
@@ -62,34 +101,6 @@ def _single_zone(settings: CoreSettings, nodes: Sequence[Node]) -> Iterator[Prob
 def _zones(settings: CoreSettings, nodes: Sequence[Node]) -> list[str]:
     selected = (node for node in nodes if node.matches(settings.node_selector))
     return sorted({node.labels[ZONE_LABEL] for node in selected if ZONE_LABEL in node.labels})
-
-
-def local_images(settings: CoreSettings, platform: Platform) -> dict[str, str]:
-    """Return the images that take the place of defaults on the local Kubernetes, by the setting's name.
-
-    That Kubernetes cannot pull images, so its nodes have a label with the tag of each image that they have.
-    """
-    nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
-    images: dict[str, str] = {}
-    for entry in settings.entries():
-        if entry.setting.built_locally and entry.name not in settings.model_fields_set:
-            repository, _, default = entry.default.rpartition(":")
-            tags = {node.labels.get(LOCAL_IMAGE_LABEL + repository.rpartition("/")[2], default) for node in nodes}
-            if len(tags) == 1 and tags != {default}:
-                images[entry.name] = f"{repository}:{tags.pop()}"
-    return images
-
-
-def without_local_ingress(settings: CoreSettings, platform: Platform) -> CoreSettings:
-    """Return the settings without an Ingress that is meant for the local Kubernetes, if this is another one.
-
-    The AWS Load Balancer Controller refuses every Ingress whose class does not exist:
-    https://github.com/kubernetes-sigs/aws-load-balancer-controller/pull/1902
-    """
-    classes = platform.ingress_classes
-    if settings.ingress_is_local and isinstance(classes, Classes) and settings.ingress_class not in classes.names:
-        return settings.model_copy(update={"ingress_enabled": False})
-    return settings
 
 
 def platform_warnings(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[str]:

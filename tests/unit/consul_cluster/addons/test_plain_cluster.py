@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from consul_cluster import addons
-from consul_cluster.state.update import update_of
+from consul_cluster.update.this_update import update_of
 from tests.support.add_ons import added
 from tests.support.graph import declare, development, in_state, production, stash
 

@@ -12,6 +12,7 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.server import Server, server_of
 from consul_cluster.cli.terminal import TIMEOUT_SECONDS, OperationError
 from consul_cluster.resources.consul.agent_config import ACL_DIR
+from tests.support.graph import record_of
 from tests.support.scripts import write_program
 
 TOKEN = "3f0d9a7c-token"  # noqa: S105
@@ -66,7 +67,7 @@ def test_the_leader_runs_the_scripts(arguments: Path, monkeypatch: pytest.Monkey
 
 
 def test_a_server_that_does_not_run_is_left_out(arguments: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    cluster = RecordedCluster(Naming("east", "shop"), {"east-ca": "CA"}, {"east": {"serverReplicas": 3.0}})
+    cluster = RecordedCluster(Naming("east", "shop"), {"east-ca": "CA"}, record_of({"serverReplicas": 3.0}))
 
     def answer(server: Server, _script: str) -> str:
         if server.pod in away:

@@ -10,7 +10,7 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.server import Server
 from consul_cluster.cli.token_check import token_problem
 from consul_cluster.resources.consul.acl_tokens import INITIAL_MANAGEMENT, LOGIN_DESCRIPTION
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 
 RECORD = {"accessors": ["management", "web"], "revokedAccessors": ["old"]}
 HEALTHY = {"random": INITIAL_MANAGEMENT, "web": "consul-cluster service-web", "alice": "by hand"}
@@ -94,4 +94,4 @@ def problem_with(
     naming = Naming("consul", "shop")
     settings = development(managementKeys=generations).model_dump(mode="json", by_alias=True)
     settings["serviceLogins"] = logins
-    return token_problem("dev", RecordedCluster(naming, {}, {"consul": record}, settings), Server(naming))
+    return token_problem("dev", RecordedCluster(naming, {}, record_of(record), settings), Server(naming))

@@ -6,8 +6,9 @@ import pytest
 from consul_cluster import Settings, SettingsError
 from consul_cluster.engine.unknown_values import masked
 from consul_cluster.state.record import Record, recorded_settings
+from consul_cluster.update.finding import Finding
 from consul_cluster.update.unknown_settings import about_known, described_unknown, needed_values, with_last_values
-from tests.support.graph import development, production
+from tests.support.graph import development, production, record_of
 
 pytestmark = pytest.mark.usefixtures("event_loop")
 
@@ -54,7 +55,7 @@ def test_a_preview_has_placeholders_of_each_form(unknown):
     assert [key for key, stands in settings.origin.unknown.items() if not stands] == ["clientReplicas"]
     shown = masked(settings.model_dump(mode="json"))
     assert (shown["image"], shown["node_addresses"]) == (UNKNOWN, ["10.0.0.0/8", UNKNOWN])
-    assert about_known(settings, [f"{settings.namespace} is missing", "another"]) == ["another"]
+    assert about_known(settings, map(Finding, [f"{settings.namespace} is missing", "another"])) == [Finding("another")]
 
 
 def test_a_preview_still_checks_the_known_settings(unknown):
@@ -67,7 +68,7 @@ def test_a_preview_still_checks_the_known_settings(unknown):
 
 
 def test_a_running_cluster_keeps_its_values_and_needs_those_that_decide_its_resources(unknown):
-    last = Record(recorded_settings(production(storage_class=pulumi.Output.secret("fast"))))
+    last = record_of(recorded_settings(production(storage_class=pulumi.Output.secret("fast"))))
     settings = production(storage_class=unknown, client_replicas=unknown, priority_class=unknown)
     assert with_last_values(settings, last).secrets == {"storageClass": "fast"}
     assert [problem.key for problem in needed_values(settings, last)] == ["clientReplicas"]

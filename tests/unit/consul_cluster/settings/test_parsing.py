@@ -81,3 +81,9 @@ def test_what_is_accepted_with_spaces_and_quotes_is_the_same(entry: tuple[str, o
     assert parse({key: f"{spaces}{text}{spaces}"}) == parse({key: text})
     if not isinstance(value, str):
         assert parse({key: json.dumps(text)}) == parse({key: text})
+
+
+@pytest.mark.parametrize("key", ["serverReplicas", "aclEnabled", "storageNodes", "serverResources"])
+def test_the_text_null_is_not_taken_for_the_default(key):
+    with pytest.raises(SettingsError, match=f'{key} = "null" cannot be used'):
+        parse({key: "null"})

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.resources.contribution import Question
 from consul_cluster.update.decide import decide
-from consul_cluster.update.location import Found
+from consul_cluster.update.plan import Found
 from tests.support.graph import development, in_state, production
 from tests.support.live_objects import addresses, claim, servers, service, volume
 from tests.support.plans import facts_of, healthy_state, observed_plan
@@ -75,6 +75,13 @@ def test_another_kubernetes_is_refused_whatever_the_settings_say(claims, change,
     declared = development(**change, allow_degraded=degraded)
     assert "This Kubernetes has none of the objects" in outcome(declared, objects=live(claims), found=Found.NOTHING)
     assert "does not belong to this stack" in outcome(declared, objects=live(claims), found=Found.OTHER)
+
+
+def test_one_preview_reports_all_errors():
+    declared = development(datacenter="other", log_level="debug", service_metadata={"nothing": {"labels": {"a": "b"}}})
+    said = outcome(declared, objects=live(claims={1}))
+    for error in ("serviceMetadata", "datacenter cannot change", "is being deleted"):
+        assert error in said
 
 
 def test_another_namespace_is_not_taken_for_another_kubernetes(monkeypatch):

@@ -10,11 +10,11 @@ import pytest
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.agent_config import GOSSIP_KEY
-from consul_cluster.state.record import Record
 from consul_cluster.state.update import Update
-from consul_cluster.update.location import Found, locate
+from consul_cluster.update.ownership import locate
+from consul_cluster.update.plan import Found
 from consul_cluster.update.rules.live_refusals import RECREATES
-from tests.support.graph import in_state
+from tests.support.graph import in_state, record_of
 from tests.support.scripts import write_program
 
 CONFIG = {"kind": "ConfigMap", "immutable": True, "metadata": {"name": "consul-1a2b3c4d", "uid": "1"}}
@@ -41,7 +41,7 @@ def test_only_generated_names_and_the_key_count(tmp_path, monkeypatch, recorded,
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setenv(RECREATES, recreates)
     state = {urn: each for each in recorded for urn in in_state(f"kubernetes:core/v1:{each['kind']}", "consul", {})}
-    update = Update(Record({"gossipKey": fingerprint("own")}))
+    update = Update(record_of({"gossipKey": fingerprint("own")}))
 
     async def found():
         return locate(Naming("consul", "consul"), state, update, live, pulumi.ResourceOptions())

@@ -11,9 +11,12 @@ from consul_cluster.basics.identity import COMPONENT_TYPE
 from consul_cluster.engine.stack import read_state
 from consul_cluster.settings.generations import KEY_SETTINGS
 from consul_cluster.state.record import SERVER_SETTINGS, recorded_settings
-from consul_cluster.state.update import Update, refused_changes, update_of
+from consul_cluster.state.update import Update
+from consul_cluster.update.decide import decide
 from consul_cluster.update.ownership import clusters_named
+from consul_cluster.update.this_update import update_of
 from tests.support.graph import SNAPSHOTS, development, in_state, production, server_addresses, stash
+from tests.support.plans import facts_of
 
 FIRST_KEYS = {setting: [1] for setting in KEY_SETTINGS}
 HEALTHY = stash("consul-healthy", True)
@@ -21,6 +24,14 @@ HEALTHY = stash("consul-healthy", True)
 
 def after(settings: Settings, state: dict[str, Any], name: str = "consul", **options: bool) -> Update:
     return update_of(name, settings, {urn: resource["outputs"] for urn, resource in state.items()}, **options)
+
+
+def refused(settings: Settings, state: dict[str, Any]) -> str:
+    try:
+        decide(settings, facts_of(settings, {urn: resource["outputs"] for urn, resource in state.items()}))
+    except pulumi.RunError as error:
+        return str(error)
+    return ""
 
 
 def recorded(before: Settings, **values: Any) -> dict[str, Any]:
@@ -48,11 +59,21 @@ def test_a_namespace_is_not_deleted_or_taken_over_because_of_a_setting() -> None
     own, existing = production(), production(create_namespace=False)
     never: dict[str, Any] = {"attempt": 1, "namespaces": ["consul"]}
     for settings, state in ((existing, recorded(own) | namespace), (own, recorded(existing))):
-        with pytest.raises(pulumi.RunError, match="createNamespace cannot change"):
-            after(settings, state)
-    assert not after(production(create_namespace=False, namespace="other"), namespace | recorded(own, **never)).healthy
+        assert refused(settings, state).count("createNamespace cannot change") == 1
+        assert refused(settings, state | HEALTHY).count("createNamespace cannot change") == 1
+    format_1 = {key: value for key, value in recorded_settings(own).items() if key != "createNamespace"}
+    assert "createNamespace cannot change" in refused(existing, stash("consul", format_1) | namespace)
+    assert not refused(production(create_namespace=False, namespace="other"), namespace | recorded(own, **never))
     # The first update had no right to create it.
-    assert not after(existing, recorded(own, **never)).healthy
+    assert not refused(existing, recorded(own, **never))
+
+
+def test_the_state_of_a_later_version_is_refused() -> None:
+    assert not refused(production(), recorded(production()) | HEALTHY)
+    assert refused(production(), recorded(production(), format=9.0) | HEALTHY) == (
+        "A later version of consul-cluster has updated this stack: its state has format 9, and this version reads "
+        "formats up to 8. Use that version, or a later one"
+    )
 
 
 def test_the_secrets_are_those_in_the_namespace() -> None:
@@ -172,8 +193,8 @@ def test_running_servers_prepare_other_tokens_and_an_upgrade(
 def test_tokens_stay_while_servers_may_be_missing() -> None:
     state = recorded(production()) | HEALTHY
     degraded, whole = (production(allow_degraded=each, **OTHER_TOKENS) for each in (True, False))
-    assert "while allowDegraded is true" in refused_changes(degraded, after(degraded, state), {})[0]
-    assert refused_changes(whole, after(whole, state), {}) == []
+    assert "while allowDegraded is true" in refused(degraded, state)
+    assert not refused(whole, state)
 
 
 def test_an_update_after_an_interrupted_one_is_counted() -> None:
@@ -240,8 +261,7 @@ def test_the_namespace_of_an_earlier_attempt_cannot_come_back() -> None:
     assert over.record["namespaces"] == ["wrong", "right"]
     assert after(right, state) == over
     assert after(production(namespace="third"), state).record["namespaces"] == ["wrong", "right", "third"]
-    with pytest.raises(pulumi.RunError, match="namespace cannot go back to wrong"):
-        after(wrong, state)
+    assert "namespace cannot go back to wrong" in refused(wrong, state)
 
 
 def test_a_healthy_cluster_never_starts_over() -> None:

@@ -3,8 +3,8 @@
 import pytest
 
 from consul_cluster.update.hooks.restarts import restart_line
-from consul_cluster.update.hooks.stuck_servers import stuck_servers
 from consul_cluster.update.interrupted import interrupted_workloads, reapplied
+from consul_cluster.update.live.findings import stuck_servers
 from tests.support.graph import development
 
 URN = "urn:pulumi:dev::a::consul-cluster:index:ConsulCluster$kubernetes:apps/v1:Deployment::consul-sync"

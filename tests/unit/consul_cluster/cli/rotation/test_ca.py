@@ -7,6 +7,7 @@ from consul_cluster.cli.rotation import ca
 from consul_cluster.cli.rotation.ca import ca_steps, rotate_ca
 from consul_cluster.cli.server import Server
 from consul_cluster.cli.terminal import OperationError
+from tests.support.graph import record_of
 from tests.support.rotation import SERVER, TARGET, Stack, answer_no, fail_and_repeat, stack
 
 ALL = [[1, 2], [2, 1], [2], [2]]
@@ -49,7 +50,7 @@ def test_a_rotation_goes_on_from_where_it_is(
     current: list[int], confirmed: list[int], restarted: int, coming: list[list[int]]
 ) -> None:
     mark = {"caKeys": confirmed, "removedCas": float(confirmed == [2]), "clientsRestartedFor": float(restarted)}
-    cluster = RecordedCluster(SERVER.naming, {}, {"consul-healthy": mark})
+    cluster = RecordedCluster(SERVER.naming, {}, record_of({}, mark))
     assert ca_steps(current, cluster) == coming
 
 

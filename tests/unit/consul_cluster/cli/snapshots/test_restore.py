@@ -18,6 +18,7 @@ from consul_cluster.cli.snapshots.own_tokens import own_tokens
 from consul_cluster.cli.snapshots.restore import restore
 from consul_cluster.cli.terminal import OperationError, run
 from consul_cluster.resources.consul.acl_tokens import STEP_REFUSED
+from tests.support.graph import record_of
 
 OWN_TOKEN, FOREIGN_TOKEN = "own-secret", "foreign-secret"
 
@@ -39,7 +40,7 @@ JOB: dict[str, Any] = {
         },
     },
 }
-CLUSTER = RecordedCluster(Naming("east", "shop"), {}, {"east": {"aclEnabled": True, "serverReplicas": 3}}, acl_job=JOB)
+CLUSTER = RecordedCluster(Naming("east", "shop"), {}, record_of({"aclEnabled": True, "serverReplicas": 3}), acl_job=JOB)
 
 
 def node(name: str, id_: str) -> dict[str, Any]:
@@ -215,7 +216,7 @@ def test_nothing_changes_if_the_tokens_could_not_be_created(file: Path, cluster:
 
 def test_without_acls_no_token_is_touched(file: Path) -> None:
     server = FakeServer()
-    cluster = replace(CLUSTER, stashes={"east": {"aclEnabled": False}}, acl_job=None)
+    cluster = replace(CLUSTER, record=record_of({"aclEnabled": False}), acl_job=None)
     restore(server, cluster, file, REGISTRATIONS, file.with_name("before.snap"))
     changes = ["min-quorum 5", 'PUT catalog/deregister {"Node": "east-9"}', "restart east-client-0"]
     assert server.actions == ["save before.snap", "restore", *changes]

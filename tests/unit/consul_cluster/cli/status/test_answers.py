@@ -15,7 +15,7 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.server import CA_CERTIFICATES, Server
 from consul_cluster.cli.status.answers import AgentAnswer, ask
 from consul_cluster.cli.terminal import OperationError
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 
 CLUSTER = RecordedCluster(
     Naming("consul", "shop"), {"consul-ca": "CA"}, settings=development().model_dump(mode="json", by_alias=True)
@@ -136,7 +136,7 @@ def test_a_leader_that_does_not_know_the_management_token_has_lost_it(
     answers["consul-2"] = answers["consul-2"].replace(
         '"leader_addr"', f'"leader": "{str(leads).lower()}", "leader_addr"'
     )
-    cluster = replace(CLUSTER, stashes={"consul": {"accessors": ["web"]}})
+    cluster = replace(CLUSTER, record=record_of({"accessors": ["web"]}))
     problem = ask("blue", cluster).token_problem
     assert ("delete pod consul-2" in (problem or "")) is leads
 

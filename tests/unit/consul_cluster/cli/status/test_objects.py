@@ -11,6 +11,7 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.status.drift import drift
 from consul_cluster.cli.status.objects import object_report
 from consul_cluster.update.live.obstacles import Source, Surroundings
+from tests.support.graph import record_of
 from tests.support.live_objects import named, servers
 
 PULUMI = "pulumi-kubernetes-0a1b2c3d"
@@ -55,7 +56,7 @@ def test_an_interrupted_update_is_not_blamed_on_others():
 
 def report(answers, around=None):
     objects = [servers(), named("Secret", "consul"), named("ConfigMap", "consul-formed")]
-    cluster = RecordedCluster(Naming("consul", "consul"), {}, {"consul": {"serverReplicas": 3}}, objects=objects)
+    cluster = RecordedCluster(Naming("consul", "consul"), {}, record_of({"serverReplicas": 3}), objects=objects)
     return object_report(
         cluster, {"StatefulSet": [servers()], "ConfigMap": objects[2:]} | answers, around or Surroundings()
     )

@@ -13,7 +13,7 @@ from consul_cluster.cli.status.answers import AgentAnswer, Answers
 from consul_cluster.cli.status.pod_problems import cannot_start, not_ready
 from consul_cluster.cli.status.report import as_text, status
 from consul_cluster.resources.kubernetes.pod_state import pod_state
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 from tests.support.own_ca import own_ca
 
 NOW = datetime.now(UTC)
@@ -215,7 +215,7 @@ def test_a_cluster_in_which_nobody_answers_has_a_status() -> None:
 
 
 def test_an_agent_outside_kubernetes_has_no_pod() -> None:
-    declared = replace(cluster(), stashes={"consul": {"outsideAgents": ["vm-1"]}})
+    declared = replace(cluster(), record=record_of({"outsideAgents": ["vm-1"]}))
 
     def found(*members: dict[str, Any]) -> list[str]:
         return list(status(declared, replace(HEALTHY, members=[*HEALTHY.members, *members]), NOW).problems)

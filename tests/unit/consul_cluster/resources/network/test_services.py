@@ -3,9 +3,9 @@
 import json
 from typing import Any
 
+import pulumi
 import pytest
 
-from consul_cluster.settings import SettingsError
 from tests.support.graph import PEERS, Recorder, declare, development, server_addresses, stash
 
 ADDRESSES = ("192.0.2.1", "192.0.2.2", "192.0.2.3")
@@ -59,7 +59,7 @@ def test_one_service_gets_metadata_of_its_own() -> None:
 
 @pytest.mark.parametrize("addresses", [(), ADDRESSES])
 def test_metadata_for_an_unknown_service_is_refused_with_the_names_of_all(addresses: tuple[str, ...]) -> None:
-    with pytest.raises(SettingsError, match=r"serviceMetadata\.ui cannot be used") as raised:
+    with pytest.raises(pulumi.RunError, match=r"serviceMetadata\.ui cannot be used") as raised:
         declare(development(server_addresses=addresses, service_metadata={"ui": {}}))
     listed = str(raised.value).partition("it has ")[2].split(", ")
     assert {*listed} == {*declare(development(server_addresses=addresses)).of_kind("Service")}

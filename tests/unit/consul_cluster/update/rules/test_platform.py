@@ -23,9 +23,9 @@ from consul_cluster.resources.kubernetes.platform import (
 from consul_cluster.settings import SettingsError
 from consul_cluster.state.record import Mark, Record
 from consul_cluster.state.update import Update
-from consul_cluster.update.choices import with_storage
+from consul_cluster.update.choices import with_storage, without_local_ingress
 from consul_cluster.update.decide import decide
-from consul_cluster.update.rules.platform import platform_problems, platform_warnings, without_local_ingress
+from consul_cluster.update.rules.platform import platform_problems, platform_warnings
 from tests.support.add_ons import added
 from tests.support.graph import development, production
 from tests.support.plans import facts_of
@@ -42,7 +42,7 @@ GP3 = Classes(["gp2", "gp3"], "gp3")
 
 
 def after(*, healthy=False, storage_class="", storage_nodes=()):
-    return Update(Record({"storageNodes": storage_nodes}, Mark() if healthy else None), storage_class=storage_class)
+    return Update(Record(mark=Mark() if healthy else None, storage_nodes=storage_nodes), storage_class=storage_class)
 
 
 def chosen(platform, update=NEW, **changes):
@@ -69,14 +69,17 @@ def test_disks_come_before_the_default_class(platform, expected):
 
 def test_a_disk_on_a_node_that_is_not_selected_is_not_chosen():
     assert chosen(Platform(DISKS, GP3), node_selector={"pool": "consul"}) == "gp3"
-    with pytest.raises(SettingsError, match="nodeSelector, which matches none of the nodes with a disk: a, b, c, d"):
-        chosen(Platform(DISKS, Classes()), node_selector={"pool": "consul"})
+    settings = development(storage_nodes=(), node_selector={"pool": "consul"})
+    with pytest.raises(pulumi.RunError, match="nodeSelector, which matches none of the nodes with a disk: a, b, c, d"):
+        decide(settings, facts_of(settings, platform=Platform(DISKS, Classes())))
 
 
 def test_without_a_default_class_the_others_are_named():
-    with pytest.raises(SettingsError, match=r"no default StorageClass; it has gp2\. Set storageClass; or create"):
-        chosen(Platform(PLAIN, Classes(["gp2"])))
-    assert not with_storage(development(storage_nodes=()), NEW, Platform(PLAIN, Classes()), depends=True).names_storage
+    settings, platform = development(storage_nodes=()), Platform(PLAIN, Classes(["gp2"]))
+    with pytest.raises(pulumi.RunError, match=r"no default StorageClass; it has gp2\. Set storageClass; or create"):
+        decide(settings, facts_of(settings, platform=platform))
+    depends = pulumi.ResourceOptions(depends_on=[object.__new__(pulumi.Resource)])
+    assert not decide(settings, facts_of(settings, platform=platform, opts=depends)).settings.names_storage
 
 
 @pytest.mark.parametrize("healthy", [True, False])
@@ -144,7 +147,7 @@ def test_what_another_resource_may_create_is_only_a_warning():
     platform, depends = Platform(PLAIN, GP3), pulumi.ResourceOptions(depends_on=[Mock(pulumi.Resource)])
     warning, *_ = decide(production(), facts_of(production(), platform=platform, opts=depends)).warnings
     assert "no such StorageClass" in warning
-    with pytest.raises(SettingsError, match="no such StorageClass"):
+    with pytest.raises(pulumi.RunError, match="no such StorageClass"):
         decide(production(), facts_of(production(), platform=platform))
 
 

@@ -8,9 +8,9 @@ from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.status.objects import object_report, references_of
 from consul_cluster.resources.kubernetes.references import Reference
 from consul_cluster.update.live.obstacles import Source, Surroundings
-from consul_cluster.update.rules.missing_objects import with_missing_objects
+from consul_cluster.update.observe import with_references
 from tests.support.add_ons import added
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 from tests.support.live_objects import servers
 from tests.support.plans import observed_plan
 from tests.support.scripts import write_program
@@ -23,11 +23,11 @@ SECRET = "the namespace consul has no Secret x"  # noqa: S105 - a message
 
 
 def recorded(values):
-    return RecordedCluster(Naming("consul", "consul"), {}, {"consul": {"serverReplicas": 3}}, values)
+    return RecordedCluster(Naming("consul", "consul"), {}, record_of({"serverReplicas": 3}), values)
 
 
 def asked(settings):
-    inquiry = with_missing_objects(added(settings), settings).inquiries[-1]
+    inquiry = with_references(added(settings), settings).inquiries[-1]
     return [reference for question in inquiry.questions for reference in question.arguments[0]]
 
 

@@ -1,13 +1,17 @@
 """What the settings and the state refuse together."""
 
+from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.identity import REVISION_ANNOTATION
-from consul_cluster.state.update import refused_changes, update_of
+from consul_cluster.resources.trust.given_ca import given_cas
+from consul_cluster.update.decide import propose
+from consul_cluster.update.rules.running import changes
+from consul_cluster.update.this_update import update_of
 from tests.support.graph import in_state, production, stash
+from tests.support.own_ca import own_ca
+from tests.support.plans import facts_of
 
 
-def refused(
-    before, after, running=None, healthy=True, recorded=None, fingerprints=None, annotation=REVISION_ANNOTATION
-):
+def refused(before, after, running=None, healthy=True, recorded=None, annotation=REVISION_ANNOTATION):
     state = stash("consul", {**update_of("consul", before, {}).record, **(recorded or {})})
     if healthy:
         state |= stash("consul-healthy", {"image": before.image})
@@ -17,8 +21,8 @@ def refused(
             "spec": {"replicas": float(running)},
         }
         state |= in_state("kubernetes:apps/v1:StatefulSet", "consul", outputs)
-    update = update_of("consul", after, {urn: resource["outputs"] for urn, resource in state.items()})
-    return " ".join(refused_changes(after, update, fingerprints or {}))
+    facts = facts_of(after, {urn: resource["outputs"] for urn, resource in state.items()})
+    return " ".join(finding.text for finding in changes(propose(after, facts), facts))
 
 
 def test_nothing_is_refused_until_the_cluster_was_healthy():
@@ -42,6 +46,7 @@ def test_no_server_may_restart_while_as_many_go_as_may_be_lost():
 
 
 def test_another_ca_of_the_user_is_refused():
-    same = production()
-    assert refused(same, same, recorded={"caKey": "a"}, fingerprints={"caKey": "a"}) == ""
-    assert "the subject of your own CA" in refused(same, same, recorded={"caKey": "a"}, fingerprints={"caKey": "b"})
+    ca = own_ca().chain
+    same, known = production(ca_certificates={"1": ca}, ca_issuers={"1": "ca"}), given_cas({"1": ca}, [1])[1].identity
+    assert refused(same, same, recorded={"caKey": fingerprint(known)}) == ""
+    assert "the subject of your own CA" in refused(same, same, recorded={"caKey": fingerprint("another")})
