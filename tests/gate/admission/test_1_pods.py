@@ -4,22 +4,22 @@ import json
 
 import pytest
 
+from tests.support.annotation_cases import META_CASES, PORT_CASES, REFUSED_ON_PODS, TAG_CASES, pairs
 from tests.support.applications import account, application, workload
 from tests.support.consul import Consul, wait_for
 from tests.support.sites import site
 
-BAD_VALUES = {
-    "port": ("", "0", "65536", "080", "80\u00a0", "http", "80,81", "a=80,a=81", "a=80,b=80", "A=1"),
-    "check": ("health", ":admin/a", "tcp/health", "http://web/health", ":0/a", "/a b", "/a%zz"),
-    "tags": ("[a, b]", "- a\n- b\n", "a\f, b"),
-    "meta": ("team", "team: shop\n", "a.b=c", "consul-a=b", "a=1, a =2"),
-}
 
-
-@pytest.mark.parametrize(("key", "value"), [(key, value) for key, values in BAD_VALUES.items() for value in values])
+@pytest.mark.parametrize(("key", "value"), pairs(REFUSED_ON_PODS))
 def test_a_bad_value_is_refused_with_its_name(apps, key, value):
     said = apps.refusal(application("app", **{"port": "80", key: value}))
     assert f"annotation consul-cluster/{key} = {json.dumps(value, ensure_ascii=False)} cannot be used" in said
+
+
+@pytest.mark.parametrize(("key", "cases"), [("port", PORT_CASES), ("tags", TAG_CASES), ("meta", META_CASES)])
+def test_what_the_sidecar_can_read_is_accepted(apps, key, cases):
+    for text, _ in cases:
+        assert apps.sidecars(application("app", **{"port": "80", key: text})) == ["register"]
 
 
 @pytest.mark.parametrize("kind", ["Deployment", "StatefulSet", "DaemonSet", "Job", "CronJob"])

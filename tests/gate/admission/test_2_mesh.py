@@ -6,30 +6,18 @@ import pytest
 
 from consul_cluster import registration_sidecar
 from consul_cluster.addons.catalog.admission import pod_additions
+from tests.support.annotation_cases import MESH_CASES, REFUSED_IN_MESH, pairs
 from tests.support.applications import application, workload
 from tests.support.consul import Consul
 from tests.support.conversions import Converted, pod
 from tools import toolchain
-
-BAD_VALUES = {
-    "mesh": (
-        *("", "db", "yes", "db=5432", "DB:5432", "db:80", "db:8080", "db:20000", "[db:5432]", "db:5432 cache:6379"),
-        *("db:5432,db:5432", "db:5432,cache:5432", "consul:8500", "db-sidecar-proxy:5432"),
-    ),
-    "port": ("20000", "a=80,b=20001"),
-    "check": ("tcp:20000", ":20001/health", "http:5432/a:1"),
-    "open-ports": ("metrics", "0", "80 81", "20001", "1,2,3,4,5,6,7,8,9"),
-    "envoy-resources": (
-        *("cpu=1", "limits.memory=512", "limits.cpu=1,limits.cpu=2", "requests.memory=1Gi", "limits.cpu=10m"),
-    ),
-}
 
 
 def deployment(**annotations):
     return workload("Deployment", application("app", **annotations))
 
 
-@pytest.mark.parametrize(("key", "value"), [(key, value) for key, values in BAD_VALUES.items() for value in values])
+@pytest.mark.parametrize(("key", "value"), pairs(REFUSED_IN_MESH))
 def test_a_bad_value_is_refused_with_its_name(mesh, key, value):
     said = mesh.refusal(deployment(**{"port": "8080", "mesh": "db:5432", key: value}))
     assert f"annotation consul-cluster/{key} = {json.dumps(value)} cannot be used" in said
@@ -70,14 +58,18 @@ def test_a_workload_for_which_an_intention_would_not_hold_is_refused(bank):
     assert "an intention of app checks a JWT" in refusal("app", port="a=80, b=81")
 
 
+@pytest.mark.parametrize("case", MESH_CASES, ids=repr)
+def test_the_annotation_decides_on_the_containers(shop, case):
+    expected = ["redirect"] * case.transparent + ["register"] + ["envoy"] * case.meshed
+    assert shop.sidecars(application("app", port="80", check=":81/a:5432", mesh=case.text)) == expected
+
+
 def test_the_policy_adds_each_container_once(mesh):
     most = "\n".join(f"{'s' * 60}{number}:{30000 + number}" for number in range(50))
-    for value in (" True\n", "db : 5432, cache:6379,", "a:5432,\nb:5433, c:5434\n", most):
-        assert mesh.sidecars(application("app", port="80", check=":81/a:5432", mesh=value)) == ["register", "envoy"]
+    assert mesh.sidecars(application("app", port="80", check=":81/a:5432", mesh=most)) == ["register", "envoy"]
     small = application("app", mesh="true")
     small["spec"]["resources"] = {"limits": {"cpu": "100m", "memory": "32Mi"}}
     assert mesh.sidecars(small) == ["register", "envoy"]
-    assert mesh.sidecars(application("app", port="80", mesh="False")) == ["register"]
     assert mesh.sidecars(application("app", mesh="false")) == []
     # A check that costs too much would be ignored.
     assert "cannot be used" in mesh.refusal(application("app", mesh=most.replace("30049", "30048")))

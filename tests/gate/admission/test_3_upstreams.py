@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from tests.support.annotation_cases import REFUSED_UPSTREAMS, UPSTREAM_CASES
 from tests.support.applications import application, workload
 
 
@@ -11,13 +12,14 @@ def caller(upstreams, **annotations):
     return application("app", **{"mesh": "true", "upstreams": upstreams} | annotations)
 
 
-@pytest.mark.parametrize(
-    "value",
-    [
-        *("db", "DB:80", "http://db/", "db:0", "db:20000", "db:80 cart:80", "db.a.b:80", "db.a.svc.other.domain:80"),
-        *("db:80, db:80", "db.a:80, db.b:81", "db:80, db.billing:81", "cache:80", "consul:8500", "db-sidecar-proxy:80"),
-    ],
-)
+@pytest.mark.parametrize(("text", "upstreams"), UPSTREAM_CASES)
+def test_each_upstream_gets_an_alias(mesh, text, upstreams):
+    aliases = mesh.admitted(caller(text))["spec"]["hostAliases"]
+    for (host, _), alias in zip(upstreams, aliases, strict=True):
+        assert host in alias["hostnames"]
+
+
+@pytest.mark.parametrize("value", REFUSED_UPSTREAMS["upstreams"])
 def test_a_bad_value_is_refused_with_its_name(mesh, value):
     made = caller(value, mesh="cache:6379")
     for manifest in (made, workload("Deployment", made)):

@@ -1,20 +1,25 @@
 """The policies for annotated Services, and the example that reserves the names of the official chart."""
 
+import json
+
 import pytest
 
+from tests.support.annotation_cases import META_CASES, REFUSED_ON_SERVICES, TAG_CASES, pairs
 from tests.support.applications import account
 from tests.support.chart_values import chart_values
 from tests.support.services import service
 
-BAD_VALUES = [
-    *(("service", name) for name in ("consul", "vault", "a.b", "no", "billing")),
-    *(("port", "8080"), ("address", "load-balancer"), ("meta", "team"), ("meta", "a=1,a=2")),
-]
 
-
-@pytest.mark.parametrize(("key", "value"), BAD_VALUES)
+@pytest.mark.parametrize(("key", "value"), pairs(REFUSED_ON_SERVICES))
 def test_a_bad_value_is_refused_with_its_name(apps, key, value):
-    assert f'annotation consul-cluster/{key} = "{value}" cannot be used' in apps.refusal(service("web", **{key: value}))
+    said = apps.refusal(service("web", **{key: value}))
+    assert f"annotation consul-cluster/{key} = {json.dumps(value)} cannot be used" in said
+
+
+@pytest.mark.parametrize(("key", "cases"), [("tags", TAG_CASES), ("meta", META_CASES)])
+def test_what_the_sync_can_read_is_accepted(apps, key, cases):
+    for text, _ in cases:
+        assert apps.refusal(service("web", **{key: text})) == ""
 
 
 def test_other_mistakes_are_named(apps):

@@ -8,21 +8,14 @@ import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
-from consul_cluster.addons.catalog.annotation_rules import (
-    CHANGES_PODS,
-    CONTAINERS,
-    OWN_ANNOTATIONS,
-    POD,
-    PORT,
-    joins_mesh,
-    pod_variables,
-)
-from consul_cluster.addons.catalog.cel import Part, constant, variable
+from consul_cluster.addons.catalog.annotation_rules import CHANGES_PODS, POD, joins_mesh, pod_variables
+from consul_cluster.addons.catalog.cel import OWN_ANNOTATIONS, Part, constant, variable
 from consul_cluster.addons.catalog.containers import DESCRIPTION
 from consul_cluster.addons.catalog.json_patches import extend, fitted, in_order, manifest, mutation, path_of
 from consul_cluster.addons.catalog.mesh_rules import mesh_variables
 from consul_cluster.addons.catalog.service_rules import CHANGES_INSTANCES, service_variables
 from consul_cluster.addons.catalog.sidecar import Sidecar
+from consul_cluster.addons.syncs.program.annotations import CONTAINERS, PORT
 
 
 def _rule(group: str, resources: Sequence[str], *operations: str) -> dict[str, Any]:

@@ -1,10 +1,9 @@
 """Ask Kubernetes which services the annotated pods and workloads have."""
 
-import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from consul_cluster.addons.catalog.annotation_rules import MESH, PORT, asks_for_mesh
+from consul_cluster.addons.syncs.program.annotations import MESH, PORT, asks_for_mesh, listed_ports
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.kubectl import Kubectl, KubectlError
 from consul_cluster.resources.contribution import Inquiry, Question
@@ -59,8 +58,7 @@ def annotated_workloads(namespace: str, objects: Iterable[Mapping[str, Any]]) ->
     for pod in (each["spec"].get("template", each) for each in jobs):
         annotations = pod.get("metadata", {}).get("annotations", {})
         if _ANNOTATIONS & {*annotations}:
-            meshed = asks_for_mesh(annotations)
-            ports = [*filter(str.strip, re.split("[,\n]", annotations.get(PORT, "")))]
+            meshed, ports = asks_for_mesh(annotations), listed_ports(annotations.get(PORT, ""))
             yield Workload(namespace, pod["spec"].get("serviceAccountName", "default"), meshed, len(ports) > 1)
 
 

@@ -1,13 +1,13 @@
-"""The annotations with which a pod describes its service, and their rules as CEL expressions. Pure.
+"""The rules for the annotations with which a pod describes its service, as CEL expressions. Pure.
 
 https://kubernetes.io/docs/reference/using-api/cel/. scripts/annotations.jq reads the values that these rules accept.
 They use only functions of Kubernetes 1.30: an error in them would hide the message that a later version is needed.
 """
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 
 from consul_cluster.addons.catalog.cel import (
-    PREFIX,
+    OWN_ANNOTATIONS,
     Part,
     annotation,
     annotation_rule,
@@ -23,33 +23,24 @@ from consul_cluster.addons.catalog.cel import (
     unknown_annotations,
     variable,
 )
+from consul_cluster.addons.syncs.program.annotations import (
+    CHART_INJECT,
+    CHECK,
+    CONTAINERS,
+    ENVOY_RESOURCES,
+    MESH,
+    OPEN_PORTS,
+    PORT,
+    PORT_NUMBER,
+    PREFIX,
+    SIDECAR_ANNOTATIONS,
+)
 from consul_cluster.addons.syncs.program.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL
 
-ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
-PORT = f"{PREFIX}port"
-CHECK = f"{PREFIX}check"
-MESH = f"{PREFIX}mesh"
-UPSTREAMS = f"{PREFIX}upstreams"
-OPEN_PORTS = f"{PREFIX}open-ports"
-ENVOY_RESOURCES = f"{PREFIX}envoy-resources"
-
-TRANSPARENT = "transparent"
-"""The item of MESH that asks for a transparent proxy."""
-
-CONTAINERS = f"{PREFIX}containers"
-"""The annotation in which the admission policy describes the pod's containers: containers.py."""
-
-CHART_INJECT = "consul.hashicorp.com/connect-inject"
-"""The annotation by which the official chart adds Envoy. It has no effect here."""
 _OF_THE_CHART = (CHART_INJECT, "consul.hashicorp.com/connect-service-upstreams")
-
-OWN_ANNOTATIONS = "object.metadata.?annotations.orValue({})"
-"""The expression for the annotations of an object itself, not those of its pod template."""
-
-PORT_NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 
 # In the path; a query may have any %.
 _BROKEN_ESCAPE = "^[^?]*%[0-9a-fA-F]?([^0-9a-fA-F]|$)"
@@ -80,11 +71,6 @@ _OF_WORKLOAD = (
 )
 
 
-def asks_for_mesh(annotations: Mapping[str, str]) -> bool:
-    """Return whether a pod's annotations ask for the mesh, as `joins_mesh` decides it in Kubernetes."""
-    return annotations.get(MESH, "false").strip().lower() != "false"
-
-
 def joins_mesh(annotations: str) -> str:
     """Return the expression for whether the map of a pod's annotations asks for the mesh."""
     return f"string({annotations}[?'{MESH}'].orValue('false')).trim().lowerAscii() != 'false'"
@@ -100,7 +86,7 @@ def pod_variables(pod: str) -> Iterator[Part]:
     yield variable("pod", pod)
     yield variable("annotations", "variables.pod.?metadata.annotations.orValue({})")
     yield variable("labels", "variables.pod.?metadata.labels.orValue({})")
-    yield from (annotation(name, PREFIX + name) for name in ANNOTATIONS)
+    yield from (annotation(name, PREFIX + name) for name in SIDECAR_ANNOTATIONS)
     yield variable("account", "variables.pod.spec.?serviceAccountName.orValue('default')")
     yield variable("hasPort", f"'{PORT}' in variables.annotations")
     yield variable("meshed", joins_mesh("variables.annotations"))
@@ -138,7 +124,7 @@ def pod_variables(pod: str) -> Iterator[Part]:
 
 def errors(naming: Naming, owners: Owners) -> Iterator[Part]:
     """Yield the validations without which a pod could not register."""
-    yield from text_errors(ANNOTATIONS, _MOST_CHARACTERS)
+    yield from text_errors(SIDECAR_ANNOTATIONS, _MOST_CHARACTERS)
     yield variable("singlePort", matches("variables.port.trim()", PORT_NUMBER))
     yield variable(
         "portsFormed",
@@ -225,7 +211,7 @@ def _silent_mistakes() -> Iterator[Part]:
 
 def warnings() -> Iterator[Part]:
     """Yield the validations that find likely mistakes. Such a pod may be meant for a cluster of a later version."""
-    known = [*(f"{PREFIX}{name}" for name in ANNOTATIONS), OPEN_PORTS, ENVOY_RESOURCES]
+    known = [*(f"{PREFIX}{name}" for name in SIDECAR_ANNOTATIONS), OPEN_PORTS, ENVOY_RESOURCES]
     yield from unknown_annotations(known, CONTAINERS)
     yield constant("optionKeys", [key for key in known if key != MESH])
     yield variable("ownAnnotations", OWN_ANNOTATIONS)

@@ -8,11 +8,12 @@ from collections.abc import Iterator, Sequence
 from textwrap import dedent
 from typing import Any, cast
 
+from consul_cluster.addons.syncs.program.annotations import META_KEY, MOST_VALUE_BYTES, PREFIX, SECOND_LINE
 from consul_cluster.addons.syncs.program.name_owners import Owners
-from consul_cluster.addons.syncs.program.services.annotations import META_KEY, MOST_VALUE_BYTES, SECOND_LINE
 from consul_cluster.basics.identity import PROJECT
 
-PREFIX = f"{PROJECT}/"
+OWN_ANNOTATIONS = "object.metadata.?annotations.orValue({})"
+"""The expression for the annotations of an object itself, not those of its pod template."""
 
 Part = dict[str, str]
 """A variable or a validation, in the form of Kubernetes' API. It may use the variables before it."""

@@ -6,17 +6,7 @@ They use the variables of annotation_rules.py, and only functions of Kubernetes 
 import re
 from collections.abc import Iterator, Sequence
 
-from consul_cluster.addons.catalog.annotation_rules import (
-    ENVOY_RESOURCES,
-    MESH,
-    OPEN_PORTS,
-    PORT,
-    PORT_NUMBER,
-    TRANSPARENT,
-    UPSTREAMS,
-    joins_mesh,
-    port_number,
-)
+from consul_cluster.addons.catalog.annotation_rules import joins_mesh, port_number
 from consul_cluster.addons.catalog.cel import (
     Part,
     annotation,
@@ -29,6 +19,15 @@ from consul_cluster.addons.catalog.cel import (
     variable,
 )
 from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, STATUS_PORT
+from consul_cluster.addons.syncs.program.annotations import (
+    ENVOY_RESOURCES,
+    MESH,
+    OPEN_PORTS,
+    PORT,
+    PORT_NUMBER,
+    TRANSPARENT,
+    UPSTREAMS,
+)
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.settings.kubernetes_syntax import LABEL

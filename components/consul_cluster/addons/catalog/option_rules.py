@@ -6,7 +6,6 @@ They use the variables of annotation_rules.py and mesh_rules.py.
 from collections.abc import Iterator
 from textwrap import dedent
 
-from consul_cluster.addons.catalog.annotation_rules import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT_NUMBER, TRANSPARENT
 from consul_cluster.addons.catalog.cel import Part, distinct, matches, refusal, rule, variable
 from consul_cluster.addons.mesh.names import (
     MESH_PORT,
@@ -16,6 +15,7 @@ from consul_cluster.addons.mesh.names import (
     SIDECAR_GROUP,
     STATUS_PORT,
 )
+from consul_cluster.addons.syncs.program.annotations import ENVOY_RESOURCES, MESH, OPEN_PORTS, PORT_NUMBER, TRANSPARENT
 from consul_cluster.settings import Resources
 
 _ANNOTATIONS = "variables.annotations"

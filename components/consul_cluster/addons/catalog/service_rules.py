@@ -1,12 +1,12 @@
 """The annotations with which a Service is registered, and their rules as CEL expressions. Pure.
 
-syncs/program/services/annotations.py checks the same values, for Services that no policy has seen.
+syncs/program/annotations.py checks what Consul would refuse, for Services that no policy has seen.
 """
 
 from collections.abc import Iterator
 
 from consul_cluster.addons.catalog.cel import (
-    PREFIX,
+    OWN_ANNOTATIONS,
     Part,
     annotation,
     annotation_rule,
@@ -20,28 +20,26 @@ from consul_cluster.addons.catalog.cel import (
     unknown_annotations,
     variable,
 )
-from consul_cluster.addons.syncs.program.name_owners import Owners, external_names
-from consul_cluster.addons.syncs.program.services.annotations import (
-    ANNOTATIONS,
+from consul_cluster.addons.syncs.program.annotations import (
     MOST_CHARACTERS,
     MOST_PAIRS,
     NAME,
     NOT_NAMES,
+    PREFIX,
+    SERVICE,
+    SERVICE_ANNOTATIONS,
 )
+from consul_cluster.addons.syncs.program.name_owners import Owners, external_names
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
-
-SERVICE = f"{PREFIX}service"
-
-_OWN = "object.metadata.?annotations.orValue({})"
 
 CHANGES_INSTANCES = f"""
     oldObject == null || object.spec.type != oldObject.spec.type
     || object.spec.?ports.orValue([]) != oldObject.spec.?ports.orValue([])
-    || {[*ANNOTATIONS]}.map(name, '{PREFIX}' + name).exists(key,
+    || {[*SERVICE_ANNOTATIONS]}.map(name, '{PREFIX}' + name).exists(key,
       object.metadata.?annotations[?key].orValue('') != oldObject.metadata.?annotations[?key].orValue(''))
-    || size({_OWN}.filter(key, key.startsWith('{PREFIX}')))
-      != size({_OWN.replace("object", "oldObject")}.filter(key, key.startsWith('{PREFIX}')))
+    || size({OWN_ANNOTATIONS}.filter(key, key.startsWith('{PREFIX}')))
+      != size({OWN_ANNOTATIONS.replace("object", "oldObject")}.filter(key, key.startsWith('{PREFIX}')))
     """
 """Whether a request creates a Service or changes what the rules read. Nothing else may be refused."""
 
@@ -49,8 +47,8 @@ CHANGES_INSTANCES = f"""
 def service_variables(*, suffix: bool) -> Iterator[Part]:
     """Yield the variables that read the annotations."""
     own = "object.metadata.name" + (" + '-' + request.namespace" if suffix else "")
-    yield variable("annotations", _OWN)
-    yield from (annotation(name, PREFIX + name) for name in ANNOTATIONS)
+    yield variable("annotations", OWN_ANNOTATIONS)
+    yield from (annotation(name, PREFIX + name) for name in SERVICE_ANNOTATIONS)
     yield variable("given", "variables.service.trim().lowerAscii()")
     yield variable("registers", f"'{SERVICE}' in variables.annotations && variables.given != 'false'")
     yield variable("name", f"variables.given == 'true' ? {own} : variables.given")
@@ -58,7 +56,7 @@ def service_variables(*, suffix: bool) -> Iterator[Part]:
 
 def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
     """Yield the validations without which a Service could not be registered."""
-    yield from text_errors(ANNOTATIONS, MOST_CHARACTERS)
+    yield from text_errors(SERVICE_ANNOTATIONS, MOST_CHARACTERS)
     yield annotation_rule(
         "service",
         "variables.given != 'true' || size(variables.name) <= 63",
@@ -107,7 +105,7 @@ def service_errors(naming: Naming, owners: Owners) -> Iterator[Part]:
 
 def service_warnings() -> Iterator[Part]:
     """Yield the validations that find likely mistakes."""
-    yield from unknown_annotations([f"{PREFIX}{name}" for name in ANNOTATIONS])
+    yield from unknown_annotations([f"{PREFIX}{name}" for name in SERVICE_ANNOTATIONS])
     ours = f"variables.annotations.exists(key, key.startsWith('{PREFIX}'))"
     meant = f"{ours} || '{SERVICE}' in object.metadata.?labels.orValue({{}})"
     of_the_chart = "variables.annotations[?'consul.hashicorp.com/service-sync'].orValue('false') != 'false'"

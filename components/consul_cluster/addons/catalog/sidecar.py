@@ -12,10 +12,9 @@ from pulumi_kubernetes.core.v1 import (
 )
 
 from consul_cluster.addons.catalog import SCRIPTS
-from consul_cluster.addons.catalog.annotation_rules import ANNOTATIONS, CONTAINERS
-from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.catalog.names import REGISTRATION, RUN_DIR, container_name
 from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
+from consul_cluster.addons.syncs.program.annotations import CONTAINERS, PREFIX, SIDECAR_ANNOTATIONS
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.agent_config import HTTPS_PORT
@@ -34,7 +33,7 @@ _FIELDS = {
     "POD_UID": "metadata.uid",
     "POD_IP": "status.podIP",
     "SERVICE": "spec.serviceAccountName",
-    **{name.upper(): f"metadata.annotations['{PREFIX}{name}']" for name in ANNOTATIONS},
+    **{name.upper(): f"metadata.annotations['{PREFIX}{name}']" for name in SIDECAR_ANNOTATIONS},
     "CONTAINERS": f"metadata.annotations['{CONTAINERS}']",
 }
 

@@ -7,12 +7,12 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
 from consul_cluster.addons.catalog.annotated_services import Workload
-from consul_cluster.addons.catalog.annotation_rules import PORT
 from consul_cluster.addons.catalog.cel import Part, constant, rule, variable
 from consul_cluster.addons.config_entries.names import ANY_SERVICE, EXPORTS, INTENTIONS, list_in, value_in
 from consul_cluster.addons.config_entries.route_intentions import routes_without_intention
 from consul_cluster.addons.config_entries.stack_entries import declared_entries, mentions
 from consul_cluster.addons.gateways.names import gateway_service
+from consul_cluster.addons.syncs.program.annotations import PORT
 from consul_cluster.addons.syncs.program.teams.checks import requires_jwt
 from consul_cluster.all_settings import Settings
 from consul_cluster.settings import PROJECT, Problem

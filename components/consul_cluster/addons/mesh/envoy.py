@@ -10,7 +10,6 @@ import yaml
 from pulumi_kubernetes.core.v1 import ContainerArgsDict, ProbeArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
-from consul_cluster.addons.catalog.annotation_rules import MESH
 from consul_cluster.addons.catalog.settings import DEFAULT_REGISTRATION_RESOURCES
 from consul_cluster.addons.catalog.sidecar import Sidecar, jq_program, registration_sidecar, sleep_before_stop
 from consul_cluster.addons.mesh import SCRIPTS
@@ -34,6 +33,7 @@ from consul_cluster.addons.mesh.settings import (
     REQUESTS_KEY,
     REQUESTS_PER_MIB,
 )
+from consul_cluster.addons.syncs.program.annotations import MESH
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT

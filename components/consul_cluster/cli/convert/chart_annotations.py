@@ -5,11 +5,18 @@ import re
 from collections.abc import Iterable, Iterator
 from functools import cache
 
-from consul_cluster.addons.catalog.annotation_rules import ENVOY_RESOURCES, MESH, PORT, TRANSPARENT
-from consul_cluster.addons.catalog.cel import PREFIX
 from consul_cluster.addons.catalog.mesh_rules import MOST_UPSTREAMS
 from consul_cluster.addons.mesh.names import STATUS_PORT
-from consul_cluster.addons.syncs.program.services.annotations import is_name, meta_pair
+from consul_cluster.addons.syncs.program.annotations import (
+    ENVOY_RESOURCES,
+    MESH,
+    PORT,
+    PREFIX,
+    SERVICE,
+    TRANSPARENT,
+    is_name,
+    meta_pair,
+)
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
@@ -82,7 +89,7 @@ def synced(service: Document, data: Tree, sync: Tree, mesh: Mesh) -> Iterator[Ou
     old, key = map_at(data, "metadata", "annotations"), f"{CHART}service-sync"
     by_default = flag_at(sync, "enabled") and all(flag_at(sync, each, default=True) for each in ("default", "toConsul"))
     skipped = () if flag_at(sync, "syncClusterIPServices", default=True) else ("", "ClusterIP")
-    if f"{PREFIX}service" in old or not covers(sync, service.namespace) or text_at(data, "spec", "type") in skipped:
+    if SERVICE in old or not covers(sync, service.namespace) or text_at(data, "spec", "type") in skipped:
         return
     if not flag_at(old, key, default=by_default):
         yield from annotate(service, data, [("service", "false")] if key in old else [], "service-sync")

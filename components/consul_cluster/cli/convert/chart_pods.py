@@ -4,8 +4,17 @@ import re
 from dataclasses import dataclass
 from functools import cached_property
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, OPEN_PORTS, PORT
 from consul_cluster.addons.mesh.names import MESH_PORT, OPEN_PORT_NAMES, OUTBOUND_PORT, STATUS_PORT
+from consul_cluster.addons.syncs.program.annotations import (
+    CHART_INJECT,
+    MESH,
+    OPEN_PORTS,
+    PORT,
+    PORT_NUMBER,
+    is_on,
+    listed_ports,
+    plain_items,
+)
 from consul_cluster.basics.image_references import tag_version
 from consul_cluster.cli.convert.documents import Document
 from consul_cluster.cli.convert.inventory import Inventory, containers_of, pod_of
@@ -49,7 +58,7 @@ class MeshPod:
     def open_ports(self) -> list[str]:
         """Return the ports that bypass Envoy after the conversion."""
         if OPEN_PORTS in self.annotations:
-            return [self.number(port) or port for port in re.findall(r"[^\s,]+", text_at(self.annotations, OPEN_PORTS))]
+            return [self.number(port) or port for port in plain_items(text_at(self.annotations, OPEN_PORTS))]
         ports = [*map(self.number, items_of(self.annotations, "transparent-proxy-exclude-inbound-ports"))]
         # Metrics at the service's own port must not open a way around its intentions, nor a port that was closed.
         metrics = () if self.transparent else items_of(self.annotations, "service-metrics-port")
@@ -112,7 +121,7 @@ def known_ports(pod: Tree) -> set[str]:
 def _port_number(pod: Tree, port: str) -> str:
     named = (text_at(each, "containerPort") for each in declared_ports(pod) if port and text_at(each, "name") == port)
     port = next(named, port)
-    return port if re.fullmatch("[1-9][0-9]{0,4}", port) and int(port) < 2**16 else ""
+    return port if re.fullmatch(PORT_NUMBER, port) else ""
 
 
 def covers(section: Tree, namespace: str) -> bool:
@@ -128,7 +137,7 @@ def _mesh_pod(document: Document, inventory: Inventory, values: Tree, *, is_old:
     annotations, account = map_at(pod, "metadata", "annotations"), account_of(pod)
     by_default = flag_at(inject, "default") and flag_at(inject, "enabled", default=True)
     joins = flag_at(annotations, CHART_INJECT, default=by_default) and covers(inject, document.namespace)
-    if not map_at(pod, "spec") or not (text_at(annotations, MESH) != "false" if MESH in annotations else joins):
+    if not map_at(pod, "spec") or not (is_on(text_at(annotations, MESH)) if MESH in annotations else joins):
         return None
     ignored = ("metadata", "labels", f"{CHART}service-ignore")
     services = [each for each in inventory.services(document) if not flag_at(each.data, *ignored)]
@@ -139,11 +148,10 @@ def _mesh_pod(document: Document, inventory: Inventory, values: Tree, *, is_old:
     implied = [text_at(first, "name")] if is_old else [each.name for each in services[:1]]
     names = items_of(annotations, "connect-service") or items_of(annotations, "kubernetes-service") or implied
     names = names or [document.name if account == "default" else account]
-    written = [item.rpartition("=")[2].strip() for item in text_at(annotations, PORT).split(",") if item]
     # A Service alone proves nothing: the chart needs one even for a pod with only outbound traffic.
     served = [text_at(port, "containerPort") for port in list_at(first, "ports")]
     served += [port for each in services for port in target_ports(each) if _port_number(pod, port) in known_ports(pod)]
-    ports = written or items_of(annotations, "connect-service-port") or served[:1]
+    ports = listed_ports(text_at(annotations, PORT)) or items_of(annotations, "connect-service-port") or served[:1]
     transparent = flag_at(inject, "transparentProxy", "defaultEnabled", default=not is_old)
     for overrides in (inventory.namespace_labels(document.namespace), annotations):
         transparent = flag_at(overrides, f"{CHART}transparent-proxy", default=transparent)

@@ -3,8 +3,8 @@
 import re
 from collections.abc import Collection, Iterator, Sequence
 
-from consul_cluster.addons.catalog.annotation_rules import OPEN_PORTS, PORT, UPSTREAMS
 from consul_cluster.addons.mesh.names import STATUS_PORT
+from consul_cluster.addons.syncs.program.annotations import OPEN_PORTS, PORT, UPSTREAMS, listed_upstreams
 from consul_cluster.cli.convert.chart_pods import CHART, Mesh, MeshPod, declared_ports, is_tcp, items_of
 from consul_cluster.cli.convert.documents import Document
 from consul_cluster.cli.convert.inventory import Inventory, pod_of
@@ -132,7 +132,8 @@ def _holds(rule: Tree, labels: Tree) -> bool:
 
 def _of_caller(caller: Document, inventory: Inventory, plain: Collection[tuple[str, str]]) -> Iterator[Note]:
     """Yield the addresses of Services to which a caller without a transparent proxy connects directly."""
-    listed = re.findall(r"(?<![\w.-])[\w-]+", text_at(pod_of(caller.data), "metadata", "annotations", UPSTREAMS))
+    upstreams = listed_upstreams(text_at(pod_of(caller.data), "metadata", "annotations", UPSTREAMS))
+    listed = {host.partition(".")[0] for host, _ in upstreams}
     own = {(each.namespace, each.name) for each in inventory.services(caller)}
     for document, place, (namespace, name) in hosts_in(caller, inventory):
         if (namespace, name) in plain and (namespace, name) not in own and name not in listed:

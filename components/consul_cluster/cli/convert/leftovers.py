@@ -9,7 +9,12 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH, TRANSPARENT, UPSTREAMS
+from consul_cluster.addons.syncs.program.annotations import (
+    CHART_INJECT,
+    MESH,
+    UPSTREAMS,
+    asks_for_transparent_proxy,
+)
 from consul_cluster.cli.convert.chart_pods import CHART, Mesh, known_ports, target_ports
 from consul_cluster.cli.convert.documents import Document
 from consul_cluster.cli.convert.inventory import Inventory, containers_of, is_patch, pod_of
@@ -73,7 +78,11 @@ class OldNames:
         self.domains = {"consul", "cluster.local", *domains}
         # The endings of the names that the new cluster resolves too.
         self.zones = {domain, f"{datacenter}.{domain}"}
-        pods = {pod.document for pod in mesh.pods if pod.transparent or TRANSPARENT in text_at(pod.annotations, MESH)}
+        pods = {
+            pod.document
+            for pod in mesh.pods
+            if pod.transparent or asks_for_transparent_proxy(text_at(pod.annotations, MESH))
+        }
         others = {each.namespace for each in objects if pod_of(each.data) and each not in pods}
         namespaces = {each.namespace for each in pods} - others
         # The workloads with a transparent proxy, and the other objects of namespaces whose pods all have one.

@@ -6,7 +6,7 @@ The private functions change `data`, which is a copy of the document's.
 from collections.abc import Iterator
 from copy import deepcopy
 
-from consul_cluster.addons.catalog.annotation_rules import CHART_INJECT, MESH
+from consul_cluster.addons.syncs.program.annotations import CHART_INJECT, MESH
 from consul_cluster.cli.convert.chart_annotations import SERVICE_NAME, annotate, annotate_pod, synced
 from consul_cluster.cli.convert.chart_pods import CHART, Mesh, MeshPod, account_of
 from consul_cluster.cli.convert.documents import Document

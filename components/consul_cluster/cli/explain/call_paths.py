@@ -2,7 +2,7 @@
 
 import re
 
-from consul_cluster.addons.catalog.annotation_rules import MESH, TRANSPARENT, UPSTREAMS
+from consul_cluster.addons.syncs.program.annotations import MESH, TRANSPARENT, UPSTREAMS
 from consul_cluster.cli.explain.facts import Facts, Json, Upstream
 
 

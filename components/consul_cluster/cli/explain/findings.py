@@ -5,18 +5,18 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from consul_cluster.addons.catalog.annotation_rules import (
+from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
+from consul_cluster.addons.syncs.program.annotations import (
     CHART_INJECT,
     CHECK,
     ENVOY_RESOURCES,
     MESH,
     OPEN_PORTS,
     PORT,
+    PREFIX,
     UPSTREAMS,
     asks_for_mesh,
 )
-from consul_cluster.addons.catalog.cel import PREFIX
-from consul_cluster.addons.mesh.names import ENVOY, MESH_PORT, REDIRECT
 from consul_cluster.cli.explain.call_paths import (
     addresses_of,
     annotations_of,

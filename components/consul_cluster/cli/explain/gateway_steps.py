@@ -3,12 +3,12 @@
 from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
-from consul_cluster.addons.catalog.annotation_rules import MESH
 from consul_cluster.addons.catalog.names import container_name
 from consul_cluster.addons.config_entries.names import value_in
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name, gateway_service
 from consul_cluster.addons.gateways.service_entries import DEFAULT_SECONDS, ServiceEntries, in_words, seconds_of
 from consul_cluster.addons.mesh.names import ENVOY
+from consul_cluster.addons.syncs.program.annotations import MESH
 from consul_cluster.basics.identity import selector
 from consul_cluster.cli.explain.facts import Json, ask_envoy, envoy_clusters, live_entries, upstream_of
 from consul_cluster.cli.explain.findings import (

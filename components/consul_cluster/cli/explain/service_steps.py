@@ -4,11 +4,10 @@ from collections.abc import Iterator, Sequence
 from urllib.parse import quote
 
 from consul_cluster.addons.catalog.names import PROBLEMS_FILE, SYNC
-from consul_cluster.addons.catalog.service_rules import SERVICE
+from consul_cluster.addons.syncs.program.annotations import SERVICE, asks_for_registration
 from consul_cluster.addons.syncs.program.kubernetes import Name
 from consul_cluster.addons.syncs.program.mesh.cluster_ips import destinations
 from consul_cluster.addons.syncs.program.mesh.differences import is_called
-from consul_cluster.addons.syncs.program.services.annotations import asks_for_registration
 from consul_cluster.cli.explain.facts import Json, read_object
 from consul_cluster.cli.explain.findings import Finding, name_step
 from consul_cluster.cli.explain.transparent_calls import mesh_state, service_route

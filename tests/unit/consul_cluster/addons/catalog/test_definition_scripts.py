@@ -11,7 +11,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from consul_cluster.addons.catalog.sidecar import sidecar_command
-from consul_cluster.addons.syncs.program.services.annotations import items
+from consul_cluster.addons.syncs.program.annotations import items
+from tests.support.annotation_cases import MESH_CASES, META_CASES, PORT_CASES, TAG_CASES, UPSTREAM_CASES, MeshCase
 from tests.support.image import image_command
 from tests.support.registrations import registrations
 
@@ -45,9 +46,20 @@ def test_a_pods_tags_are_read_like_those_of_a_service(text: str) -> None:
     assert definition(TAGS=text)["Tags"] == items(text)
 
 
-@pytest.mark.parametrize("end", ["\n", "\r\n", "\n \n"])
-def test_the_end_of_a_yaml_block_keeps_the_commas(end: str) -> None:
-    assert definition(TAGS=f"a, b{end}")["Tags"] == ["a", "b"]
+@pytest.mark.parametrize(("text", "tags"), TAG_CASES)
+def test_tags(text: str, tags: list[str]) -> None:
+    assert definition(TAGS=text)["Tags"] == tags
+
+
+@pytest.mark.parametrize(("text", "meta"), META_CASES)
+def test_metadata(text: str, meta: dict[str, str]) -> None:
+    assert definition(META=text)["Meta"] == meta | {"pod-name": "a", "k8s-namespace": "b"}
+
+
+@pytest.mark.parametrize(("text", "ports"), PORT_CASES)
+def test_ports(text: str, ports: list[int]) -> None:
+    found = definition(PORT=text)
+    assert [port["Port"] for port in found.get("Ports", [found])] == ports
 
 
 @given(st.dictionaries(NAMES, st.integers(1, 65535), min_size=1), SEPARATORS | st.just(",\n"))
@@ -168,9 +180,16 @@ def test_upstreams_arrive_as_written(upstreams: dict[str, int], separator: str, 
     assert found == [(name, "127.0.0.1", port) for name, port in upstreams.items()]
 
 
-@pytest.mark.parametrize("mesh", ["true", " True\n", "false"])
-def test_a_boolean_is_no_upstream(mesh: str) -> None:
-    assert upstreams_of(MESH=mesh) == []
+@pytest.mark.parametrize("case", MESH_CASES, ids=repr)
+def test_the_annotation_of_the_mesh(case: MeshCase) -> None:
+    assert upstreams_of(MESH=case.text) == [(name, "127.0.0.1", port) for name, port in case.upstreams]
+    assert (registrations(MESH=case.text)[-1]["Service"]["Proxy"].get("Mode") == "transparent") == case.transparent
+
+
+@pytest.mark.parametrize(("text", "upstreams"), UPSTREAM_CASES)
+def test_named_upstreams(text: str, upstreams: list[tuple[str, int]]) -> None:
+    found = [(name, port) for name, _, port in upstreams_of(UPSTREAMS=text)]
+    assert found == [(host.partition(".")[0], port) for host, port in upstreams]
 
 
 @pytest.mark.parametrize(

@@ -4,11 +4,10 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from consul_cluster.addons.catalog.cel import PREFIX
+from consul_cluster.addons.syncs.program.annotations import PREFIX, NameRules, Problem, Registration, read_service
 from consul_cluster.addons.syncs.program.client import encoded
 from consul_cluster.addons.syncs.program.kubernetes import Name
 from consul_cluster.addons.syncs.program.name_owners import name_owners
-from consul_cluster.addons.syncs.program.services.annotations import NameRules, Problem, Registration, read_service
 from consul_cluster.addons.syncs.program.services.catalog import EXTERNAL, Entries, read_entries, steps, transactions
 from consul_cluster.addons.syncs.program.services.instances import Instance, instances_of, read_slice
 from consul_cluster.basics.naming import Naming

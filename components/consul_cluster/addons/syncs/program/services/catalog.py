@@ -5,10 +5,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 
+from ..annotations import Problem
 from ..client import Json, encoded
 from ..kubernetes import Name
 from ..name_owners import Owners, may_use
-from .annotations import Problem
 from .instances import NAMESPACE_META, SOURCE, Instance
 
 EXTERNAL = Name("", "")

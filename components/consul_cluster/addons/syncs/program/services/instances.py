@@ -3,9 +3,9 @@
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from ..annotations import Registration
 from ..client import Json
 from ..kubernetes import SERVICE_LABEL, Name
-from .annotations import Registration
 
 SOURCE = {"external-source": "kubernetes"}
 """The meta by which Consul's UI shows where an entry comes from."""

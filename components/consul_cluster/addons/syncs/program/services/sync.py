@@ -10,13 +10,13 @@ from functools import lru_cache, partial
 from pathlib import Path
 from urllib.parse import quote
 
+from ..annotations import NameRules, Problem, Registration, read_service
 from ..client import Json, StatusError, SyncError
 from ..kubernetes import SERVICE_LABEL, SERVICES, SLICES, Name, Watch
 from ..name_owners import MERGED_LOOKUP, is_merged, name_owners
 from ..pod import Pod
 from ..rounds import Sync
 from ..tasks import log
-from .annotations import NameRules, Problem, Registration, read_service
 from .catalog import EXTERNAL, Entries, Step, read_entries, set_node, steps, transactions
 from .instances import NAMESPACE_META, Instance, Slice, instances_of, read_slice
 

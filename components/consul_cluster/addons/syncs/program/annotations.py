@@ -1,19 +1,39 @@
-"""The grammar of a Service's annotations: docs/how-to/addons/services.md. Pure.
+"""The grammar of the annotations of pods and Services: docs/how-to/addons/applications.md and services.md. Pure.
 
-`explain` and `convert` use it too, and the admission policy takes its limits and patterns from here.
+The admission policies take their keys, limits and patterns from here. They read the values in CEL, and the sidecars
+read them in jq. tests/support/annotation_cases.py has the cases on which all three must agree.
 """
 
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from ..client import Json
-from ..name_owners import Owners, may_use
-from ..text import lower, quoted
+from .client import Json
+from .name_owners import Owners, may_use
+from .text import lower, quoted
 
 PREFIX = "consul-cluster/"
-ANNOTATIONS = ("service", "port", "address", "tags", "meta")
+SERVICE_ANNOTATIONS = ("service", "port", "address", "tags", "meta")
+SIDECAR_ANNOTATIONS = ("port", "check", "tags", "meta", "mesh", "upstreams")
 
+SERVICE = f"{PREFIX}service"
+PORT = f"{PREFIX}port"
+CHECK = f"{PREFIX}check"
+MESH = f"{PREFIX}mesh"
+UPSTREAMS = f"{PREFIX}upstreams"
+OPEN_PORTS = f"{PREFIX}open-ports"
+ENVOY_RESOURCES = f"{PREFIX}envoy-resources"
+
+CONTAINERS = f"{PREFIX}containers"
+"""The annotation in which the admission policy describes the pod's containers."""
+
+CHART_INJECT = "consul.hashicorp.com/connect-inject"
+"""The annotation by which the official chart adds Envoy. It has no effect here."""
+
+TRANSPARENT = "transparent"
+"""The item of MESH that asks for a transparent proxy."""
+
+PORT_NUMBER = "([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5])"
 NAME = "[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?"
 NOT_NAMES = "yes|no|on|off|0|1"
 """Values of the annotation `service` that were probably meant as a boolean."""
@@ -22,10 +42,10 @@ META_KEY = "[a-zA-Z0-9_-]{1,128}"
 MOST_VALUE_BYTES = 512
 
 MOST_PAIRS = 60
-"""Consul allows 64 pairs of meta (validateMetadata in agent/structs/structs.go), and the sync adds four."""
+"""Consul allows 64 pairs of meta (validateMetadata in agent/structs/structs.go), and a Service gets four more."""
 
 MOST_CHARACTERS = 4000
-"""Tags and meta are repeated for each instance, and a transaction has at most 512 KiB."""
+"""A Service's tags and meta are repeated for each instance, and a transaction has at most 512 KiB."""
 
 SECOND_LINE = r"\n[ \t]*\S"
 """A YAML block (`|` or `>`) ends with a line break, which begins no second line."""
@@ -73,6 +93,37 @@ def items(text: str) -> list[str]:
     return [re.sub("[\t\r]", " ", part) for part in parts if part]
 
 
+def plain_items(text: str) -> list[str]:
+    """Return the items of a list in which both commas and line breaks separate them."""
+    return [*filter(None, map(str.strip, re.split("[,\n]", text)))]
+
+
+def is_on(text: str) -> bool:
+    """Return whether a value of MESH or SERVICE turns its feature on."""
+    return lower(text.strip()) != "false"
+
+
+def asks_for_mesh(annotations: Mapping[str, str]) -> bool:
+    """Return whether a pod's annotations ask for the mesh."""
+    return is_on(annotations.get(MESH, "false"))
+
+
+def asks_for_transparent_proxy(text: str) -> bool:
+    """Return whether a value of MESH asks for a transparent proxy."""
+    return TRANSPARENT in plain_items(lower(text))
+
+
+def listed_ports(text: str) -> list[str]:
+    """Return the numbers, or the names of container ports, in a pod's value of PORT."""
+    return [item.rpartition("=")[2].strip() for item in plain_items(text)]
+
+
+def listed_upstreams(text: str) -> list[tuple[str, str]]:
+    """Return the host and the port of each upstream in a value of MESH or UPSTREAMS."""
+    parts = (item.partition(":") for item in plain_items(text))
+    return [(host.strip(), port.strip()) for host, colon, port in parts if colon]
+
+
 def meta_pair(item: str) -> tuple[str, str] | None:
     """Return the key and the value of an item of the annotation `meta`; None if Consul would refuse it."""
     key, equals, value = (part.strip() for part in item.partition("="))
@@ -87,7 +138,7 @@ def is_name(text: str) -> bool:
 
 def asks_for_registration(service: Json) -> bool:
     """Return whether a Service has the annotation `service`, with another value than `false`."""
-    return lower(service["metadata"].get("annotations", {}).get(f"{PREFIX}service", "false").strip()) != "false"
+    return is_on(service["metadata"].get("annotations", {}).get(SERVICE, "false"))
 
 
 def read_service(service: Json, rules: NameRules) -> Registration | Problem | None:
@@ -95,14 +146,14 @@ def read_service(service: Json, rules: NameRules) -> Registration | Problem | No
     if not asks_for_registration(service):
         return None
     metadata, spec = service["metadata"], service["spec"]
-    given = {name: metadata["annotations"].get(PREFIX + name, "").strip() for name in ANNOTATIONS}
+    given = {name: metadata["annotations"].get(PREFIX + name, "") for name in SERVICE_ANNOTATIONS}
     try:
-        name = _name(lower(given["service"]), metadata, rules)
+        name = _name(lower(given["service"].strip()), metadata, rules)
         tags, meta = items(_short("tags", given)), _meta(_short("meta", given))
-        port = _port(given["port"], spec.get("ports", []))
+        port = _port(given["port"].strip(), spec.get("ports", []))
         if spec.get("type") == "ExternalName":
             return Problem("a Service of the type ExternalName has no endpoints: use the setting externalServices")
-        load_balancer = _load_balancer(lower(given["address"]), service)
+        load_balancer = _load_balancer(lower(given["address"].strip()), service)
     except _RefusalError as error:
         key, allowed = error.args
         return Problem(f"annotation {PREFIX}{key} = {quoted(given[key][:200])} cannot be used; allowed: {allowed}")
