@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, cast
 
+from consul_cluster.addons.syncs.program.text import letters
+
 INTENTIONS = "service-intentions"
 PROXY_DEFAULTS = "proxy-defaults"
 RESOLVER = "service-resolver"
@@ -25,7 +27,7 @@ ONLY_NAMES = {"mesh": "mesh", PROXY_DEFAULTS: "global", EXPORTS: "default"}
 
 def key_in(stanza: Mapping[str, Any], key: str) -> str:
     """Return a key such as AccessLogs as a stanza spells it, perhaps access_logs. Consul accepts both."""
-    return next((each for each in stanza if key_letters(each) == key_letters(key)), key)
+    return next((each for each in stanza if letters(each) == letters(key)), key)
 
 
 def value_in(stanza: object, key: str) -> Any:
@@ -40,8 +42,3 @@ def list_in(stanza: object, key: str) -> list[Any]:
     """Return the list at a key in any spelling; an empty one if the key has no list."""
     value = value_in(stanza, key)
     return cast("list[Any]", value) if isinstance(value, list) else []
-
-
-def key_letters(key: str) -> str:
-    """Return what all spellings of a key have in common."""
-    return key.replace("_", "").lower()

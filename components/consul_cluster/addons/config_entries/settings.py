@@ -14,11 +14,11 @@ from consul_cluster.addons.config_entries.names import (
     ONLY_NAMES,
     PROXY_DEFAULTS,
     key_in,
-    key_letters,
     value_in,
 )
 from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.syncs.program.teams.checks import value_problems
+from consul_cluster.addons.syncs.program.text import letters
 from consul_cluster.settings import CoreSettings
 from consul_cluster.settings.kubernetes_syntax import LABEL, LABEL_ALLOWED
 from consul_cluster.settings.problems import NOT_SHOWN, Refusal
@@ -33,7 +33,7 @@ _SERVICE_ALLOWED = f'the name of a service ({LABEL_ALLOWED}), or "*" for all'
 
 def _entry(written: dict[str, Any]) -> dict[str, Any]:
     """Return a config entry with the keys Kind and Name. Raises Refusal. Consul validates the other keys."""
-    if repeated := first_repeated(map(key_letters, written)):
+    if repeated := first_repeated(map(letters, written)):
         first = key_in(written, repeated[1])
         raise Refusal("it is there twice, in two spellings", path=as_path(first), value=NOT_SHOWN)
     if "apiVersion" in written:
@@ -45,7 +45,7 @@ def _entry(written: dict[str, Any]) -> dict[str, Any]:
     kind = _kind(written)
     if kind == PROXY_DEFAULTS:
         tracing_in(_config(written))
-    others = {key: value for key, value in written.items() if key_letters(key) not in ("kind", "name")}
+    others = {key: value for key, value in written.items() if letters(key) not in ("kind", "name")}
     entry = {"Kind": kind, "Name": _name(written, kind), **others}
     if kind == INTENTIONS and not isinstance(value_in(entry, "Sources") or [], list | tuple):
         raise Refusal("it must be a list", path=as_path(key_in(entry, "Sources")), value=NOT_SHOWN)

@@ -11,6 +11,11 @@ def lower(text: str) -> str:
     return text.translate(_LOWER)
 
 
+def letters(key: str) -> str:
+    """Return what all spellings of a key have in common. Consul accepts a key in any case, and with underscores."""
+    return lower(key).replace("_", "")
+
+
 def quoted(value: object) -> str:
     """Return a value as JSON on one line. If a character is invisible, all but ASCII are escaped."""
     text = json.dumps(value, ensure_ascii=False, separators=(",", ":"))

@@ -14,6 +14,7 @@ from consul_cluster.addons.syncs.program.teams.re2_syntax import is_re2
 from consul_cluster.addons.syncs.program.teams.sync import is_refusal
 from consul_cluster.addons.team_rules.team_services import TEAM_KINDS, TEAM_MARK, team_services
 from consul_cluster.basics.identity import MARK
+from consul_cluster.settings import SettingsError
 from tests.support.graph import development
 
 NAMESPACES = dict.fromkeys(("client_namespaces", "mesh_namespaces"), ("shop", "bank"))
@@ -130,6 +131,31 @@ def test_a_wrong_entry_deletes_nothing_and_hinders_no_other(entry, message):
     assert said.startswith("wrong: ")
     assert message in said
     assert "hunter2" not in said
+
+
+@pytest.mark.parametrize(
+    ("entry", "message"),
+    [
+        (router("(?=x)"), "a regular expression of RE2"),
+        (DB | {"Kind": "service-router", "routes": [{"match": {"http": {"path_regex": "(?=x)"}}}]}, "RE2"),
+        (router(share="100%"), "cannot be changed"),
+        (RESOLVER | {"LoadBalancer": {"LeastRequestConfig": {"ChoiceCount": 1}}}, "2 or more"),
+        (DB | {"UpstreamConfig": {"Overrides": [None]}}, "the item null"),
+        (DB | {"Protocol": "tcp", "pro_tocol": "http"}, "two spellings"),
+        (DB | {"Meta": "team"}, "must be a map"),
+        (DB | {"apiVersion": "v1"}, "a Kubernetes resource"),
+    ],
+)
+def test_a_team_and_the_stack_get_the_same_refusal(entry, message):
+    assert message in first_problem(entry, TEAM)
+    with pytest.raises(SettingsError, match=message):
+        development(config_entries=[entry])
+
+
+def test_a_team_and_the_stack_may_write_what_only_re2_accepts():
+    entry = router(r"/[\w-.]+/\pL")
+    assert first_problem(entry, TEAM) == ""
+    assert development(config_entries=[entry]).config_entries == (entry,)
 
 
 @pytest.mark.parametrize(("meta", "message"), [(MARK, "the stack has"), (None, "somebody else")])

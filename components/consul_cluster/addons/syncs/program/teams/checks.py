@@ -11,7 +11,7 @@ from math import inf
 from typing import Any, cast
 
 from ..client import Json
-from ..text import lower, quoted
+from ..text import letters, lower, quoted
 from .re2_syntax import is_re2
 
 _MOST_LEVELS = 50
@@ -49,11 +49,6 @@ class Team:
     services: Collection[str]
     kinds: tuple[str, ...]
     callers: Collection[str] | None = None
-
-
-def letters(key: str) -> str:
-    """Return what all spellings of a key have in common. Consul accepts a key in any case, and with underscores."""
-    return lower(key).replace("_", "")
 
 
 def value_of(entry: Json, key: str) -> Any:

@@ -7,7 +7,8 @@ from typing import NamedTuple, NoReturn
 
 from ..client import Json
 from ..events import warning
-from .checks import Team, first_problem, flattened, letters, value_of, with_enforced_jwt
+from ..text import letters
+from .checks import Team, first_problem, flattened, value_of, with_enforced_jwt
 
 # Servers, the mesh sync and Envoys read these entries too.
 _MOST_CHARACTERS = 100_000
