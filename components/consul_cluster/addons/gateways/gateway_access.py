@@ -17,7 +17,7 @@ from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.acl_tokens import READ, READ_CATALOG, Token
-from consul_cluster.resources.consul.agent_config import CLIENT_TLS_PORTS, GRPC_TLS_PORT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
 from consul_cluster.resources.kubernetes.connections import (
     ANYBODY,
     Connection,
@@ -54,13 +54,11 @@ def gateway_connections(naming: Naming, settings: Settings) -> Iterator[Connecti
     pods = {name: workload_pods(naming, gateway_name(naming, name)) for name in settings.gateways}
     clients, mesh = agent_pods(naming, CLIENT), in_namespaces(settings.mesh_namespaces)
     yield [*chain(*pods.values())], agent_pods(naming, SERVER), tcp(GRPC_TLS_PORT)
-    # Until an update has replaced them, gateways of earlier versions get xDS from a client, which also checks them.
     for gateway in pods.values():
-        yield gateway, clients, tcp(*CLIENT_TLS_PORTS)
-        yield clients + scrapers(settings), gateway, tcp(STATUS_PORT)
+        yield gateway, clients, tcp(HTTPS_PORT)
+        yield scrapers(settings), gateway, tcp(STATUS_PORT)
     for_peers, terminating = pods.get(MESH_GATEWAY, []), pods.get(TERMINATING_GATEWAY, [])
     yield for_peers, mesh + terminating, tcp(MESH_PORT)
-    yield clients, for_peers, tcp(MESH_PORT)
     if settings.mesh_gateway_address:
         # The load balancer admits only the peers, and its calls come from nodes.
         yield ANYBODY, for_peers, tcp(MESH_PORT)

@@ -16,7 +16,7 @@ from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gat
 from consul_cluster.addons.gateways.settings import GatewayPods
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
 from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
-from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, PORTS_LABEL, STATUS_PORT
+from consul_cluster.addons.mesh.names import MESH_LABELS, STATUS_PORT
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
 from consul_cluster.resources.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes
 from consul_cluster.resources.agents.token_secrets import Acl
@@ -76,11 +76,7 @@ def create_gateways(cluster: AddOnCluster, acl: Acl | None, opts: pulumi.Resourc
     for gateway in settings.gateways:
         name, size = gateway_name(naming, gateway), settings.gateway_pods.get(gateway, GatewayPods())
         labels = naming.workload_labels(name)
-        # The NetworkPolicy for open ports could select gateways only if their namespace is in the mesh.
-        closed = {PORTS_LABEL: CLOSED} if settings.namespace in settings.mesh_namespaces else {}
-        pods = with_extra(
-            {"labels": labels | MESH_LABELS | closed, "annotations": annotations}, settings.extra_metadata.pods
-        )
+        pods = with_extra({"labels": labels | MESH_LABELS, "annotations": annotations}, settings.extra_metadata.pods)
         spec: Any = {**_pod(gateway, size, cluster, acl), "affinity": prefer_apart(labels)}
         limit = f"{_ROLLOUT_SECONDS + _ROLLOUT_STEPS * size.min_ready_seconds}s"
         own = pulumi.ResourceOptions(

@@ -14,10 +14,10 @@ from consul_cluster.addons.mesh.envoy import STATUS_PORT_NAME
 from consul_cluster.addons.mesh.mesh_sync import create_pods_service
 from consul_cluster.addons.mesh.mesh_waivers import MESH_POLICY_WAIVER
 from consul_cluster.addons.mesh.names import (
-    CLOSED,
     MESH_LABELS,
     MESH_PORT,
     MESH_SYNC,
+    OPEN,
     OPEN_PORT_NAMES,
     PORTS_LABEL,
     STATUS_PORT,
@@ -25,7 +25,7 @@ from consul_cluster.addons.mesh.names import (
 )
 from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, scrapers
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import CLIENT, SERVER
+from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.kubernetes.annotations import SKIP_AWAIT
 from consul_cluster.resources.kubernetes.connections import Peers, in_namespaces, tcp
@@ -56,15 +56,9 @@ def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pul
         existing = ensure_namespace(own, namespace, settings, opts)
         metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
         metadata["annotations"] = MESH_POLICY_WAIVER
-        opening = NetworkPolicy(
-            f"{own}.open-ports",
-            metadata={**metadata, "name": unique.apply(lambda each: f"{each}.open-ports")},
-            spec=open_ports_policy(),
-            opts=kept,
-        )
-        # Earlier versions open these ports in the other policy, so that one must change last.
-        after = pulumi.ResourceOptions.merge(kept, pulumi.ResourceOptions(depends_on=[opening]))
-        made += [opening, NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=after)]
+        opening: ObjectMetaArgsDict = {**metadata, "name": unique.apply(lambda each: f"{each}.open-ports")}
+        made.append(NetworkPolicy(f"{own}.open-ports", metadata=opening, spec=open_ports_policy(), opts=kept))
+        made.append(NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=kept))
         if namespace != naming.namespace:
             made.append(create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))
     # Also without gateways, so that the mesh sync deletes the instances of the last one.
@@ -74,10 +68,7 @@ def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pul
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
     """Return the spec of the NetworkPolicy that closes the pods of the mesh, except Envoy's ports. Pure."""
     (home,) = in_namespaces([naming.namespace])
-    # Clients check the pods whose sidecars are of earlier versions.
-    checkers = (naming.labels(CLIENT), naming.workload_labels(naming.of(MESH_SYNC)))
-    watchers: Peers = [{**home, "pod_selector": {"match_labels": labels}} for labels in checkers]
-    watchers += scrapers(settings)
+    sync: Peers = [{**home, "pod_selector": {"match_labels": naming.workload_labels(naming.of(MESH_SYNC))}}]
     callers = in_namespaces([*settings.client_namespaces, settings.chart_namespace])
     for gateway in (name for name in settings.gateways if name != TERMINATING_GATEWAY):
         callers.append(
@@ -88,7 +79,7 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
         "policy_types": ["Ingress"],
         "ingress": [
             {"from_": callers, "ports": tcp(MESH_PORT)},
-            {"from_": watchers, "ports": tcp(STATUS_PORT)},
+            {"from_": sync + scrapers(settings), "ports": tcp(STATUS_PORT)},
         ],
     }
 
@@ -96,14 +87,10 @@ def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict
 def open_ports_policy() -> NetworkPolicySpecArgsDict:
     """Return the spec of the NetworkPolicy that opens the named ports of pods in the mesh. Pure.
 
-    It leaves out the pods that have none: AWS opens the numbers of one selected pod on all of them. A pod without the
-    label may be older than the label, and keeps its ports.
+    It leaves out the pods that have none: AWS opens the numbers of one selected pod on all of them.
     """
     return {
-        "pod_selector": {
-            "match_labels": MESH_LABELS,
-            "match_expressions": [{"key": PORTS_LABEL, "operator": "NotIn", "values": [CLOSED]}],
-        },
+        "pod_selector": {"match_labels": MESH_LABELS | {PORTS_LABEL: OPEN}},
         "policy_types": ["Ingress"],
         "ingress": [{"ports": [*({"port": name, "protocol": "TCP"} for name in OPEN_PORT_NAMES), *tcp(_UNUSED_PORT)]}],
     }

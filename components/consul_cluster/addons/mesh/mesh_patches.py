@@ -25,7 +25,6 @@ _ADDITIONS = (
     "annotateMetrics",
     "addHostAliases",
     "addSysctls",
-    "delayReadiness",
     "addOpenPorts",
     "resetEnvoyResources",
     "setEnvoyResources",
@@ -37,9 +36,6 @@ _ADDITIONS = (
 """The variables with patches that follow the sidecars. The redirect comes last, because it shifts their indexes."""
 
 _ENVOY = "/spec/initContainers/1"
-
-# These probes, a second apart, take 3 s. In that time, the mesh sync asks Envoy and updates the catalog.
-_READY_AFTER_PROBES = 4
 
 
 def mesh_spec(
@@ -63,14 +59,6 @@ def _patches(sidecar: Sidecar, annotations: dict[str, str], cluster_domain: str)
     """Yield the variables of _UPDATES and _ADDITIONS, each after those that it uses."""
     yield from _metadata(annotations)
     yield from _usual_names(cluster_domain)
-    # Needed while sidecars of earlier versions run: they close their instance as soon as their pod stops.
-    yield variable(
-        "delayReadiness",
-        f"""
-        // A rollout stops an old pod when the new one is ready, so callers must know the new one by then.
-        variables.check.trim() == '' ? [] : [{{'{_ENVOY}/readinessProbe/successThreshold': {_READY_AFTER_PROBES}}}]
-        """,
-    )
     yield from _open_ports()
     yield from _envoy_resources(manifest(sidecar.init_containers)[1])
     yield from _redirect(sidecar)

@@ -36,7 +36,7 @@ def test_a_pod_serves_until_its_callers_have_reconnected() -> None:
 def test_only_envoys_ports_and_the_named_ones_are_open() -> None:
     (opened,) = open_ports_policy()["ingress"]
     assert [each["port"] for each in opened["ports"]] == [*(f"consul-open-{index}" for index in range(8)), 9]
-    assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home", "home"]}
+    assert callers(node_addresses=("10.0.0.0/24",)) == {20000: ["shop", "bank"], 20001: ["home"]}
 
 
 def test_no_rule_has_only_named_ports_and_none_with_names_selects_a_closed_pod() -> None:
@@ -48,23 +48,22 @@ def test_no_rule_has_only_named_ports_and_none_with_names_selects_a_closed_pod()
             assert kinds != {True}
             named += [name] if True in kinds else []
     assert named == ["consul-mesh-shop.open-ports"]
-    (expression,) = declared.inputs[f"NetworkPolicy {named[0]}"]["spec"]["podSelector"]["matchExpressions"]
-    assert expression == {"key": "consul-cluster/ports", "operator": "NotIn", "values": ["closed"]}
-    assert f"NetworkPolicy {named[0]}" in declared.dependencies["NetworkPolicy consul-mesh-shop"]
+    selector = declared.inputs[f"NetworkPolicy {named[0]}"]["spec"]["podSelector"]
+    assert selector == {"matchLabels": {"consul-cluster/mesh": "true", "consul-cluster/ports": "open"}}
     for open_ports, label in ((False, "closed"), (True, "open")):
-        assert mesh_sidecar(namespace="a", image="b", open_ports=open_ports).labels[expression["key"]] == label
+        assert mesh_sidecar(namespace="a", image="b", open_ports=open_ports).labels["consul-cluster/ports"] == label
 
 
-def test_of_the_clusters_pods_only_clients_and_the_mesh_sync_read_the_status() -> None:
+def test_of_the_clusters_pods_only_the_mesh_sync_reads_the_status() -> None:
     naming = Naming("consul", "home")
     _, status = mesh_policy(naming, development(**MESH))["ingress"]
     selected = [peer["pod_selector"]["match_labels"] for peer in status["from_"]]
-    assert selected == [naming.labels("client"), naming.workload_labels("consul-mesh-sync")]
+    assert selected == [naming.workload_labels("consul-mesh-sync")]
 
 
 def test_gateways_may_call_and_prometheus_may_read() -> None:
     found = callers(chart_namespace="gateways", monitoring_namespace="metrics", node_addresses=("10.0.0.0/24",))
-    assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "home", "metrics", "10.0.0.0/24"]}
+    assert found == {20000: ["shop", "bank", "gateways"], 20001: ["home", "metrics", "10.0.0.0/24"]}
 
 
 def test_the_stack_creates_a_namespace_of_the_mesh_only_if_it_may() -> None:

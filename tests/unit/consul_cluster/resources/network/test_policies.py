@@ -216,8 +216,7 @@ def test_the_gateway_and_the_watch_have_only_their_connections(where: dict[str, 
     exporting = development(**mesh, **watched, peers={"west": where | {"exports": ["web"]}})
     assert allowed(exporting) - allowed(without) == {
         f"{callers} -> mesh-gateway 20000",
-        *(f"clients -> mesh-gateway {port}" for port in (20000, 20001)),
-        "mesh-gateway -> clients 8501,8503",
+        "mesh-gateway -> clients 8501",
         "mesh-gateway -> servers 8503",
         "mesh-gateway -> shop 20000",
         "peer-watch -> servers 8501",
@@ -250,9 +249,8 @@ def test_gateways_and_the_sync_have_only_their_connections() -> None:
         *(f"{caller} -> terminating-gateway 20000" for caller in ("door-gateway", "shop")),
         "terminating-gateway -> 10.1.0.5/32 5432",
         "terminating-gateway -> anybody 443",
-        *(f"{gateway} -> clients 8501,8503" for gateway in gateways),
+        *(f"{gateway} -> clients 8501" for gateway in gateways),
         *(f"{gateway} -> servers 8503" for gateway in gateways),
-        *(f"clients -> {gateway} 20001" for gateway in gateways),
         "sync -> servers 8501",
         *(f"{caller} -> {dns} 53" for caller in (*gateways, "sync") for dns in DNS),
     }
