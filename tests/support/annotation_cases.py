@@ -3,6 +3,7 @@
 A list has the values that an admission policy accepts. A map named REFUSED has those that it refuses.
 """
 
+from collections.abc import Mapping
 from typing import NamedTuple
 
 
@@ -97,6 +98,6 @@ REFUSED_ON_SERVICES = {
 }
 
 
-def pairs(refused: dict[str, tuple[str, ...]]) -> list[tuple[str, str]]:
+def pairs(refused: Mapping[str, tuple[str, ...]]) -> list[tuple[str, str]]:
     """Return each value of a map after the name of its annotation."""
     return [(name, value) for name, values in refused.items() for value in values]

@@ -12,7 +12,7 @@ import pytest
 import yaml
 from cryptography import x509
 
-from consul_cluster.addons.monitoring.dashboard import dashboard_model
+from consul_cluster.addons.monitoring.prometheus_objects import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.naming import Naming
 from tests.support.add_ons import alerts_of

@@ -6,11 +6,11 @@ from dataclasses import replace
 
 import pytest
 
+from consul_cluster.addons.catalog.add_on import sync_program
 from consul_cluster.addons.catalog.names import SYNC_GUARD
-from consul_cluster.addons.catalog.sync import sync_program
-from consul_cluster.addons.mesh.mesh_sync import mesh_sync_program
+from consul_cluster.addons.mesh.add_on import mesh_sync_program
 from consul_cluster.addons.syncs.program.name_owners import MERGED_LOOKUP
-from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
+from consul_cluster.addons.team_rules.add_on import rules_sync_program
 from consul_cluster.basics.naming import Naming
 from tests.support.api_server import API_TOKEN, api_server
 from tests.support.consul import wait_for

@@ -8,17 +8,18 @@ from typing import Any
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.catalog import SCRIPTS
 from consul_cluster.addons.catalog.annotated_services import AnnotatedServices, annotation_inquiry
-from consul_cluster.addons.catalog.names import SYNC, SYNC_GUARD
+from consul_cluster.addons.catalog.names import PROBLEMS_FILE, SYNC, SYNC_GUARD
 from consul_cluster.addons.catalog.registration_objects import (
     MUTATING_POLICIES,
     VALIDATING_POLICIES,
     create_registration,
     create_service_policies,
 )
-from consul_cluster.addons.catalog.sync import sync_program
+from consul_cluster.addons.catalog.settings import host_and_port
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up
 from consul_cluster.addons.syncs.program.name_owners import MERGED_LOOKUP, external_names, name_owners
-from consul_cluster.addons.syncs.sync_pods import create_sync_pods
+from consul_cluster.addons.syncs.program.services.sync import Config
+from consul_cluster.addons.syncs.sync_pods import SERVICES_RULE, SLICES_RULE, SyncProgram, create_sync_pods
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.kubectl import KubectlError
@@ -39,6 +40,10 @@ from consul_cluster.settings import PROJECT
 from consul_cluster.state.update import Update
 
 _NAME = "catalog"
+
+# Pods with different settings would undo each other's writes, so all old pods stop at once. The strategy Recreate
+# would also wait for a pod on a lost node.
+_ALL_AT_ONCE = {"max_surge": 0, "max_unavailable": "100%"}
 
 
 class Catalog(AddOn):
@@ -81,6 +86,26 @@ class Catalog(AddOn):
         if cluster.settings.syncs:
             create_sync_pods(sync_program(cluster.naming, cluster.settings), cluster, core)
         create_service_policies(cluster, core.services, core.opts)
+
+
+def sync_program(naming: Naming, settings: Settings) -> SyncProgram:
+    """Return what the pods of the Service sync run. They are ready when the catalog is up to date. Pure."""
+    config = Config(
+        node=naming.of(SYNC),
+        guard=SYNC_GUARD,
+        namespaces=[*dict.fromkeys(settings.client_namespaces)] if settings.register_services else [],
+        external=[
+            (f"{service}_{address}", service, *host_and_port(address))
+            for service, addresses in settings.external_services.items()
+            for address in addresses
+        ],
+        reserved=naming.reserved_services,
+        logins=settings.service_logins,
+        suffix=settings.service_namespace_suffix,
+        problems_file=PROBLEMS_FILE,
+    )
+    rules = [SERVICES_RULE, SLICES_RULE] if settings.register_services else []
+    return SyncProgram(SYNC, "services", config, rules, _ALL_AT_ONCE)
 
 
 def _sync_token(naming: Naming, settings: Settings) -> Token:

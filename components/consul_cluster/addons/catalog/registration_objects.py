@@ -193,7 +193,7 @@ def create_policy(
 
     def create(kind: str, spec: dict[str, Any]) -> Any:
         metadata = {"name": name, "labels": cluster.naming.labels()}
-        return CustomResource(own, "admissionregistration.k8s.io/v1", kind, metadata=metadata, spec=spec, opts=opts)
+        return CustomResource(own, _ADMISSION_API, kind, metadata=metadata, spec=spec, opts=opts)
 
     kind = "ValidatingAdmissionPolicy" if action else "MutatingAdmissionPolicy"
     create(f"{kind}Binding", {"policyName": name, **({"validationActions": [action]} if action else {})})

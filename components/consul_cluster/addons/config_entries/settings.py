@@ -8,14 +8,7 @@ from typing import Annotated, Any, cast
 
 from pydantic import AfterValidator
 
-from consul_cluster.addons.config_entries.names import (
-    INTENTIONS,
-    KINDS,
-    ONLY_NAMES,
-    PROXY_DEFAULTS,
-    key_in,
-    value_in,
-)
+from consul_cluster.addons.config_entries.names import INTENTIONS, KINDS, ONLY_NAMES, PROXY_DEFAULTS, key_in, value_in
 from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
 from consul_cluster.addons.syncs.program.teams.checks import value_problems
 from consul_cluster.addons.syncs.program.text import letters

@@ -14,8 +14,7 @@ from consul_cluster.addons.gateways.gateway_health import STARTED_PATH, gateway_
 from consul_cluster.addons.gateways.gateway_services import create_gateway_services
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, gateway_name, gateway_service, gateway_token
 from consul_cluster.addons.gateways.settings import GatewayPods
-from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, join_command, most_requests
-from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
+from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar, envoy_waivers, join_command, most_requests
 from consul_cluster.addons.mesh.names import MESH_LABELS, STATUS_PORT
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
 from consul_cluster.resources.agents.mounts import CONFIG_MOUNT, token_environment, token_mounts, token_volumes

@@ -8,15 +8,20 @@ import pulumi
 from pulumi_kubernetes.batch.v1 import Job
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
+from consul_cluster.addons.catalog.names import pods_service
 from consul_cluster.addons.catalog.registration_objects import MeshPods, create_registration
+from consul_cluster.addons.config_entries.names import INTENTIONS, SERVICE_KINDS
 from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.bootstrap_keys import IGNORED_KEYS
 from consul_cluster.addons.mesh.envoy import cluster_mesh_sidecar
-from consul_cluster.addons.mesh.isolation import create_isolation_check, isolation_connections
 from consul_cluster.addons.mesh.mesh_agents import closed_routes, open_routes_warnings, server_defaults
-from consul_cluster.addons.mesh.mesh_objects import create_mesh, create_xds_service
+from consul_cluster.addons.mesh.mesh_objects import (
+    create_isolation_check,
+    create_mesh,
+    create_xds_service,
+    isolation_connections,
+)
 from consul_cluster.addons.mesh.mesh_patches import mesh_spec
-from consul_cluster.addons.mesh.mesh_sync import mesh_sync_program
 from consul_cluster.addons.mesh.names import (
     ENVOY_REFUSALS,
     ISOLATION,
@@ -31,10 +36,19 @@ from consul_cluster.addons.mesh.running_envoys import envoy_inquiries
 from consul_cluster.addons.mesh.tracing import create_tracing_check
 from consul_cluster.addons.monitoring.alert_rule import alert_rule
 from consul_cluster.addons.monitoring.prometheus_objects import scrape_annotations
+from consul_cluster.addons.syncs.program.mesh.sync import Config
 from consul_cluster.addons.syncs.program.teams.checks import ignored_options
-from consul_cluster.addons.syncs.sync_pods import create_sync_pods
+from consul_cluster.addons.syncs.sync_pods import (
+    EVENTS_RULE,
+    NEW_PODS_FIRST,
+    SERVICES_RULE,
+    SLICES_RULE,
+    SyncProgram,
+    create_sync_pods,
+    token_generation,
+)
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.identity import MARK, SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.phases import Foundation, HealthyCore
 from consul_cluster.resources.consul.acl_tokens import WRITE_SERVICES, Token
@@ -111,6 +125,31 @@ class Mesh(AddOn):
         policy = mesh_spec(settings.mesh_namespaces, sidecar, annotations, settings.cluster_domain)
         pods = MeshPods(sidecar, policy, config)
         create_registration(cluster, core.authority, core.services, pods, core.opts, steps.next())
+
+
+def mesh_sync_program(naming: Naming, settings: Settings) -> SyncProgram:
+    """Return what the pods of the mesh sync run. They are ready when the catalog is up to date. Pure."""
+    config = Config(
+        namespaces=settings.mesh_namespaces,
+        gateway_namespace=naming.namespace,
+        service=pods_service(naming),
+        node_prefix=naming.of(NODE_PREFIX),
+        status_port=STATUS_PORT,
+        kinds=[*SERVICE_KINDS, INTENTIONS],
+        stack_mark=MARK,
+        domain=settings.domain,
+        logins=settings.service_logins,
+    )
+    return SyncProgram(
+        MESH_SYNC,
+        "mesh",
+        config,
+        [SLICES_RULE, SERVICES_RULE],
+        NEW_PODS_FIRST,
+        namespace_rules=[EVENTS_RULE],
+        namespaces=settings.mesh_namespaces,
+        environment=token_generation(settings),
+    )
 
 
 def _sync_token(naming: Naming, settings: Settings) -> Token:

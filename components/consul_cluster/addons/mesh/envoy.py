@@ -3,6 +3,7 @@
 import json
 import math
 from collections.abc import Mapping
+from dataclasses import replace
 from string import Template
 from typing import Any
 
@@ -21,10 +22,12 @@ from consul_cluster.addons.mesh.names import (
     MESH_PORT,
     NODE_PREFIX,
     OPEN,
+    OUTBOUND_PORT,
     PORTS_LABEL,
+    REDIRECT,
+    SIDECAR_GROUP,
     STATUS_PORT,
 )
-from consul_cluster.addons.mesh.redirect import with_redirect
 from consul_cluster.addons.mesh.settings import (
     DEFAULT_ENVOY_IMAGE,
     DEFAULT_ENVOY_RESOURCES,
@@ -34,9 +37,11 @@ from consul_cluster.addons.mesh.settings import (
     REQUESTS_PER_MIB,
 )
 from consul_cluster.addons.syncs.program.annotations import MESH
+from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT
+from consul_cluster.resources.kubernetes.lint_waivers import waivers
 from consul_cluster.resources.kubernetes.pod import field_variables, requirements, variables
 from consul_cluster.resources.kubernetes.scripts import shell
 from consul_cluster.settings import Resources, quantity
@@ -65,6 +70,12 @@ _HOLD_SECONDS = 1
 _LISTENER_DRAIN_SECONDS = 3600
 
 _WITHOUT_LIMIT = 1_000_000
+
+_REDIRECT_PRIVILEGES = {
+    "run_as_non_root": False,
+    "run_as_user": 0,
+    "capabilities": {"drop": ["ALL"], "add": ["NET_ADMIN"]},
+}
 
 
 def mesh_sidecar(
@@ -118,6 +129,32 @@ def cluster_mesh_sidecar(cluster: AddOnCluster, envoy_resources: Resources | Non
         proxy_config=settings.proxy_config,
         envoy_reconnect_seconds=settings.envoy_reconnect_seconds,
     )
+
+
+def with_redirect(sidecar: Sidecar) -> Sidecar:
+    """Return the sidecars of the mesh in SIDECAR_GROUP, after the container that sends the pod's traffic to Envoy."""
+    containers: list[Any] = sidecar.init_containers
+    register = containers[0]
+    redirect = {
+        "name": REDIRECT,
+        "image": register["image"],
+        "command": shell(SCRIPTS / "redirect.sh", str(OUTBOUND_PORT), str(SIDECAR_GROUP)),
+        "env": [each for each in register["env"] if each["name"] in ("POD_IP", "MESH", "MESH_LABEL")],
+        "resources": register["resources"],
+        "security_context": register["security_context"] | _REDIRECT_PRIVILEGES,
+        "termination_message_policy": "FallbackToLogsOnError",
+    }
+    security = {"security_context": register["security_context"] | {"run_as_group": SIDECAR_GROUP}}
+    return replace(sidecar, init_containers=[redirect, *(each | security for each in containers)])
+
+
+def envoy_waivers(settings: Settings) -> dict[str, str]:
+    """Return the annotations for an object whose pod runs Envoy."""
+    common, check = waivers(settings), "container-ephemeral-storage-request-and-limit"
+    return common | {
+        "kube-score/ignore": f"{common['kube-score/ignore']},{check}",
+        f"reason.kube-score/{check}": "its containers can write only to a volume in memory",
+    }
 
 
 def most_requests(resources: Resources) -> int:

@@ -1,19 +1,22 @@
-"""What surrounds the pods of the service mesh: the NetworkPolicy that closes them, and how Prometheus finds them."""
+"""What surrounds the pods of the service mesh: their NetworkPolicies, their Services, and how Prometheus finds them."""
 
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import pulumi
 from pulumi_kubernetes.apiextensions import CustomResource
-from pulumi_kubernetes.core.v1 import Service, ServiceSpecArgsDict
+from pulumi_kubernetes.batch.v1 import Job
+from pulumi_kubernetes.core.v1 import Service, ServicePortArgsDict, ServiceSpecArgsDict
 from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 from pulumi_kubernetes.networking.v1 import NetworkPolicy, NetworkPolicySpecArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
+from consul_cluster.addons.catalog.names import pods_service
 from consul_cluster.addons.gateways.names import TERMINATING_GATEWAY, gateway_name
+from consul_cluster.addons.mesh import SCRIPTS
 from consul_cluster.addons.mesh.envoy import STATUS_PORT_NAME
-from consul_cluster.addons.mesh.mesh_sync import create_pods_service
-from consul_cluster.addons.mesh.mesh_waivers import MESH_POLICY_WAIVER
 from consul_cluster.addons.mesh.names import (
+    ISOLATION,
     MESH_LABELS,
     MESH_PORT,
     MESH_SYNC,
@@ -27,15 +30,38 @@ from consul_cluster.addons.monitoring.prometheus_objects import OPERATOR_API, sc
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import SERVER
 from consul_cluster.basics.naming import Naming
+from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.consul.agent_config import HTTPS_PORT, SERF_LAN_PORT
+from consul_cluster.resources.jobs.script_job import Script, create_job, run_of
 from consul_cluster.resources.kubernetes.annotations import SKIP_AWAIT
-from consul_cluster.resources.kubernetes.connections import Peers, in_namespaces, tcp
+from consul_cluster.resources.kubernetes.connections import (
+    Connection,
+    Peers,
+    agent_pods,
+    in_namespaces,
+    tcp,
+    workload_pods,
+)
+from consul_cluster.resources.kubernetes.lint_waivers import SELECTOR_WAIVER
+from consul_cluster.resources.kubernetes.metadata import with_extra
 from consul_cluster.resources.kubernetes.protection import retained
+from consul_cluster.resources.kubernetes.scripts import shell
 from consul_cluster.resources.namespace import ensure_namespace
 from consul_cluster.resources.network.services import GRPC_SERVICE_PORT, service_metadata
 
 # OVN-Kubernetes reads a rule that has only named ports as all of TCP, and one with a number as only that number:
 # https://github.com/ovn-kubernetes/ovn-kubernetes/issues/2117. This is the port of the unused protocol Discard.
 _UNUSED_PORT = 9
+
+_POLICY_WAIVER = {
+    "kube-score/ignore": "networkpolicy-targets-pod",
+    "reason.kube-score/networkpolicy-targets-pod": "the pods of the mesh belong to other projects",
+}
+_SERVICE_WAIVER = SELECTOR_WAIVER | {
+    "reason.kube-score/service-targets-pod": "the pods of the mesh belong to other projects"
+}
+
+_ISOLATION_SECONDS = 20
 
 
 def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pulumi.CustomResource]:
@@ -55,14 +81,35 @@ def create_mesh(cluster: AddOnCluster, opts: pulumi.ResourceOptions) -> list[pul
         own = f"{name}-{namespace}"
         existing = ensure_namespace(own, namespace, settings, opts)
         metadata: ObjectMetaArgsDict = {"namespace": existing, "name": unique, "labels": naming.labels()}
-        metadata["annotations"] = MESH_POLICY_WAIVER
+        metadata["annotations"] = _POLICY_WAIVER
         opening: ObjectMetaArgsDict = {**metadata, "name": unique.apply(lambda each: f"{each}.open-ports")}
         made.append(NetworkPolicy(f"{own}.open-ports", metadata=opening, spec=open_ports_policy(), opts=kept))
         made.append(NetworkPolicy(own, metadata=metadata, spec=mesh_policy(naming, settings), opts=kept))
         if namespace != naming.namespace:
-            made.append(create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))
+            made.append(_create_pods_service(f"{name}-pods-{namespace}", existing, cluster, opts))
     # Also without gateways, so that the mesh sync deletes the instances of the last one.
-    return [*made, create_pods_service(f"{name}-pods", cluster.namespace, cluster, opts)]
+    return [*made, _create_pods_service(f"{name}-pods", cluster.namespace, cluster, opts)]
+
+
+def _create_pods_service(
+    name: str, namespace: pulumi.Input[str], cluster: AddOnCluster, opts: pulumi.ResourceOptions
+) -> Service:
+    """Create the Service whose EndpointSlices have the readiness and the open ports of a namespace's pods."""
+    metadata = with_extra(
+        {
+            "namespace": namespace,
+            "name": pods_service(cluster.naming),
+            "labels": cluster.naming.labels(),
+            "annotations": SKIP_AWAIT | _SERVICE_WAIVER,
+        },
+        cluster.settings.extra_metadata.services,
+    )
+    # Nobody calls these numbers. Kubernetes puts the numbers of each pod's named ports into the slices.
+    ports: list[ServicePortArgsDict] = [
+        {"name": each, "port": number, "target_port": each} for number, each in enumerate(OPEN_PORT_NAMES, 1)
+    ]
+    spec: ServiceSpecArgsDict = {"cluster_ip": "None", "selector": MESH_LABELS, "ports": ports}
+    return Service(name, metadata=metadata, spec=spec, opts=opts)
 
 
 def mesh_policy(naming: Naming, settings: Settings) -> NetworkPolicySpecArgsDict:
@@ -94,6 +141,30 @@ def open_ports_policy() -> NetworkPolicySpecArgsDict:
         "policy_types": ["Ingress"],
         "ingress": [{"ports": [*({"port": name, "protocol": "TCP"} for name in OPEN_PORT_NAMES), *tcp(_UNUSED_PORT)]}],
     }
+
+
+def isolation_connections(naming: Naming) -> Iterator[Connection]:
+    """Yield the isolation check's connections. The second has no role as its target, so no pod accepts it. Pure."""
+    job = workload_pods(naming, naming.of(ISOLATION))
+    yield job, agent_pods(naming, SERVER), tcp(HTTPS_PORT)
+    yield job, [{"pod_selector": {}}], tcp(SERF_LAN_PORT)
+
+
+def create_isolation_check(core: HealthyCore, namespaces: Sequence[str], opts: pulumi.ResourceOptions) -> Job:
+    """Create the Job that proves that NetworkPolicies are enforced. Only they keep callers from bypassing Envoy.
+
+    It runs again with the ACL Job, as for new rules, and if the mesh's `namespaces` change.
+    """
+    naming = core.cluster.naming
+    environment = {
+        "SERVER_SERVICE": naming.host(naming.name),
+        "ALLOWED_PORT": str(HTTPS_PORT),
+        "FORBIDDEN_PORT": str(SERF_LAN_PORT),
+        "ACL_JOB": run_of(core.acl_jobs[0]),
+        "NAMESPACES": " ".join(namespaces),
+    }
+    script = Script(shell(SCRIPTS / "check_isolation.sh"), environment, _ISOLATION_SECONDS)
+    return create_job(naming.of(ISOLATION), core.cluster, core.files, script, opts)
 
 
 def pod_monitor(settings: Settings) -> dict[str, Any]:

@@ -11,8 +11,8 @@ from consul_cluster.addons.catalog.cel import Part, constant, matches, variable
 from consul_cluster.addons.catalog.json_patches import extend, fitted, in_order, manifest, path_of
 from consul_cluster.addons.catalog.mesh_rules import mesh_variables
 from consul_cluster.addons.catalog.sidecar import Sidecar
+from consul_cluster.addons.mesh.envoy import with_redirect
 from consul_cluster.addons.mesh.names import CLOSED, MESH_LABELS, OPEN, OPEN_PORT_NAMES, PORTS_LABEL, SIDECAR_GROUP
-from consul_cluster.addons.mesh.redirect import with_redirect
 from consul_cluster.addons.mesh.settings import LEAST_REQUESTS, REQUESTS_KEY, REQUESTS_PER_MIB
 from consul_cluster.addons.syncs.program.annotations import PORT_NUMBER
 from consul_cluster.resources.kubernetes.pod import FIRST_UNPRIVILEGED_PORT

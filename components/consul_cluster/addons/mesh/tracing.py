@@ -9,8 +9,7 @@ from pulumi_kubernetes.batch.v1 import Job
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.config_entries.names import value_in
 from consul_cluster.addons.mesh.bootstrap_keys import Tracing, tracing_in
-from consul_cluster.addons.mesh.envoy import envoy_bootstrap, with_tracing
-from consul_cluster.addons.mesh.mesh_waivers import envoy_waivers
+from consul_cluster.addons.mesh.envoy import envoy_bootstrap, envoy_waivers, with_tracing
 from consul_cluster.addons.mesh.names import TRACING
 from consul_cluster.resources.jobs.script_job import create_check, script_container
 

@@ -1,18 +1,18 @@
 """The Kubernetes objects through which Prometheus and Grafana find the alerts, the dashboard and the metrics."""
 
+import hashlib
 import json
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import pulumi
 import yaml
 from pulumi_kubernetes.apiextensions import CustomResource
 from pulumi_kubernetes.core.v1 import ConfigMap
-from pulumi_kubernetes.meta.v1 import ObjectMetaArgsDict
 
 from consul_cluster.addons.base import AddOnCluster
 from consul_cluster.addons.monitoring.alerts import alert_rules
-from consul_cluster.addons.monitoring.dashboard import dashboard_model
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import CLIENT, SERVER
 from consul_cluster.basics.naming import Naming
@@ -33,6 +33,8 @@ RULES_FILE = "alerts.yaml"
 # Grafana's sidecar finds dashboards by this label, which is the default of the charts of Grafana and of
 # kube-prometheus-stack.
 _DASHBOARD_LABELS = {"grafana_dashboard": "1"}
+
+_DASHBOARD = Path(__file__).with_name("dashboard.json")
 
 
 def create_monitoring(
@@ -59,17 +61,32 @@ def create_monitoring(
         text = rules.apply(_yaml)
         _create_config_map(f"{naming.name}-alerts", cluster, {RULES_FILE: text}, {}, opts)
         return
-    _create_custom_resource("PrometheusRule", naming.name, cluster.metadata(naming.name), rules, opts)
+    metadata = cluster.metadata(naming.name)
+    CustomResource(naming.name, OPERATOR_API, "PrometheusRule", metadata=metadata, spec=rules, opts=opts)
     # Use a separate Secret: the operator can read it, so it holds only the CA certificate and the metrics token.
     data = {CA_CERTIFICATE: authority.certificates} | ({_TOKEN: token} if token else {})
     secret = create_secret(f"{naming.name}-metrics", cluster, data, opts).metadata.name
     for service, component in ((naming.name, SERVER), (naming.clients, CLIENT)):
         spec = service_monitor(naming, service, component, secret, with_token=token is not None)
-        _create_custom_resource("ServiceMonitor", service, cluster.metadata(service, component), spec, opts)
+        metadata = cluster.metadata(service, component)
+        CustomResource(service, OPERATOR_API, "ServiceMonitor", metadata=metadata, spec=spec, opts=opts)
 
 
 def _yaml(rules: dict[str, Any]) -> str:
     return yaml.safe_dump(rules, allow_unicode=True, sort_keys=False, width=1000)
+
+
+def dashboard_model(naming: Naming) -> dict[str, Any]:
+    """Return Grafana's JSON model of the dashboard, with this cluster's namespace preselected.
+
+    https://grafana.com/docs/grafana/latest/dashboards/build-dashboards/view-dashboard-json-model/
+    """
+    model = json.loads(_DASHBOARD.read_text("utf-8"))
+    (namespace,) = (variable for variable in model["templating"]["list"] if variable["name"] == "namespace")
+    namespace["current"] = {"text": naming.namespace, "value": naming.namespace}
+    # Hash the names: Grafana allows 40 characters, and a namespace may have 63.
+    uid = hashlib.sha256(f"{naming.namespace}/{naming.name}".encode()).hexdigest()[:32]
+    return model | {"uid": uid, "title": f"Consul in {naming.namespace}"}
 
 
 def service_monitor(
@@ -91,16 +108,6 @@ def service_monitor(
     if with_token:
         endpoint["authorization"] = {"credentials": {"name": secret, "key": _TOKEN}}
     return {"selector": {"matchLabels": naming.labels(component)}, "endpoints": [endpoint]}
-
-
-def _create_custom_resource(
-    kind: str,
-    name: str,
-    metadata: ObjectMetaArgsDict,
-    spec: pulumi.Input[Mapping[str, Any]],
-    opts: pulumi.ResourceOptions,
-) -> None:
-    CustomResource(name, api_version=OPERATOR_API, kind=kind, metadata=metadata, spec=spec, opts=opts)
 
 
 def _create_config_map(

@@ -6,16 +6,18 @@ from typing import Any
 from consul_cluster.addons.base import AddOn, AddOnCluster
 from consul_cluster.addons.monitoring.alert_rule import alert_rule, looked_up, pod_matchers
 from consul_cluster.addons.peering import SCRIPTS
-from consul_cluster.addons.peering.names import PEER_WATCH
-from consul_cluster.addons.peering.peer_watch import create_peer_watch
+from consul_cluster.addons.peering.names import HEARTBEAT_SECONDS, PEER_WATCH
 from consul_cluster.addons.peering.prepared_queries import QUERIES_FILE, queries_file
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.identity import AGENT, COMPONENT_LABEL, MARK_TEXT, NAME_LABEL, SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.phases import HealthyCore
+from consul_cluster.resources.agents.additions import TEMPORARY_MOUNT
+from consul_cluster.resources.agents.mounts import token_environment, token_mounts, token_volumes
 from consul_cluster.resources.consul.acl_tokens import READ, Token
-from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT
+from consul_cluster.resources.consul.agent_config import GRPC_TLS_PORT, HTTPS_PORT, servers_url
 from consul_cluster.resources.contribution import STEP_FILES_DIR, AclStep, Contribution
+from consul_cluster.resources.jobs.script_job import Script, script_pod
 from consul_cluster.resources.kubernetes.connections import (
     Connection,
     Peers,
@@ -26,6 +28,9 @@ from consul_cluster.resources.kubernetes.connections import (
     with_labels,
     workload_pods,
 )
+from consul_cluster.resources.kubernetes.deployments import create_deployment
+from consul_cluster.resources.kubernetes.lint_waivers import PROBE_WAIVER, waivers
+from consul_cluster.resources.kubernetes.scripts import shell
 from consul_cluster.state.update import Update
 
 _NAME = "peering"
@@ -50,7 +55,8 @@ class Peering(AddOn):
 
     def create(self, cluster: AddOnCluster, core: HealthyCore) -> None:
         """Create the pod that looks for silent peers."""
-        create_peer_watch(cluster, core.files, core.acl, core.steps.next())
+        if cluster.settings.watches_peers:
+            _create_watch(cluster, core)
 
 
 def peers_step(settings: Settings) -> AclStep:
@@ -62,6 +68,34 @@ def peers_step(settings: Settings) -> AclStep:
         "PEERS": " ".join(settings.peers),
     }
     return AclStep(_NAME, SCRIPTS / "apply_peers.sh", environment, {QUERIES_FILE: queries_file(settings)})
+
+
+def _create_watch(cluster: AddOnCluster, core: HealthyCore) -> None:
+    """Create the Deployment: docs/how-to/addons/peering.md, A silent peer."""
+    naming, settings, acl = cluster.naming, cluster.settings, core.acl
+    environment = {
+        "CONSUL_HTTP_ADDR": servers_url(naming),
+        "PEERS": " ".join(settings.peers),
+        "HEARTBEAT_SECONDS": str(HEARTBEAT_SECONDS),
+        "WORK": TEMPORARY_MOUNT["mount_path"],
+        **token_environment(acl),
+    }
+    script = Script(
+        shell(SCRIPTS / "watch_peers.sh"),
+        environment,
+        settings.peer_silence_seconds,
+        volumes=[*token_volumes(acl, PEER_WATCH), {"name": TEMPORARY_MOUNT["name"], "empty_dir": {}}],
+        mounts=[*token_mounts(acl), TEMPORARY_MOUNT],
+    )
+    name = naming.of(PEER_WATCH)
+    create_deployment(
+        name,
+        cluster.metadata(name),
+        script_pod(name, cluster, core.files, script, "Always"),
+        core.steps.next(),
+        selector=naming.workload_labels(name),
+        annotations=waivers(settings) | PROBE_WAIVER,
+    )
 
 
 def _watch_token(settings: Settings) -> Token:

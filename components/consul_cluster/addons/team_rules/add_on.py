@@ -1,12 +1,24 @@
 """The teams' rules as an add-on."""
 
 from consul_cluster.addons.base import AddOn, AddOnCluster
-from consul_cluster.addons.syncs.sync_pods import create_sync_pods
+from consul_cluster.addons.syncs.program.teams.sync import Config
+from consul_cluster.addons.syncs.sync_pods import (
+    EVENTS_RULE,
+    NEW_PODS_FIRST,
+    SyncProgram,
+    create_sync_pods,
+    token_generation,
+)
 from consul_cluster.addons.team_rules.names import RULES_SYNC
-from consul_cluster.addons.team_rules.rules_sync import rules_sync_program
-from consul_cluster.addons.team_rules.team_services import team_services
+from consul_cluster.addons.team_rules.team_services import (
+    RULES_SELECTOR,
+    TEAM_KINDS,
+    TEAM_MARK,
+    team_logins,
+    team_services,
+)
 from consul_cluster.all_settings import Settings
-from consul_cluster.basics.identity import SERVER
+from consul_cluster.basics.identity import MARK, SERVER
 from consul_cluster.basics.naming import Naming
 from consul_cluster.phases import HealthyCore
 from consul_cluster.resources.consul.acl_tokens import Token
@@ -14,6 +26,8 @@ from consul_cluster.resources.consul.agent_config import HTTPS_PORT
 from consul_cluster.resources.contribution import Contribution
 from consul_cluster.resources.kubernetes.connections import ANYBODY, KUBERNETES_API, agent_pods, tcp, workload_pods
 from consul_cluster.state.update import Update
+
+_PERMISSIONS = [{"api_groups": [""], "resources": ["configmaps"], "verbs": ["list", "watch"]}, EVENTS_RULE]
 
 
 class TeamRules(AddOn):
@@ -37,3 +51,28 @@ class TeamRules(AddOn):
         """Create the sync's Deployment. It may read ConfigMaps only in the namespaces of the mesh."""
         if cluster.settings.team_rules:
             create_sync_pods(rules_sync_program(cluster.settings), cluster, core)
+
+
+def rules_sync_program(settings: Settings) -> SyncProgram:
+    """Return what the pods of the rules sync run. Pure."""
+    logins = team_logins(settings)
+    config = Config(
+        namespaces=settings.mesh_namespaces,
+        selector=RULES_SELECTOR,
+        kinds=TEAM_KINDS,
+        services=logins,
+        team_mark=TEAM_MARK,
+        stack_mark=MARK["managed-by"],
+        callers_need_owners=settings.callers_need_owners,
+        other_services=sorted({*settings.service_logins} - {*logins}),
+    )
+    return SyncProgram(
+        RULES_SYNC,
+        "teams",
+        config,
+        cluster_rules=[],
+        rolling_update=NEW_PODS_FIRST,
+        namespace_rules=_PERMISSIONS,
+        namespaces=settings.mesh_namespaces,
+        environment=token_generation(settings),
+    )

@@ -13,7 +13,6 @@ from consul_cluster.cli.convert.outcomes import Carried, Note, Outcome
 from consul_cluster.cli.convert.stack_config import Fallback
 from consul_cluster.cli.convert.trees import Keys, Tree, at, flag_at, leaves, map_at, merged, nested, text_at
 from consul_cluster.cli.convert.value_files import ValueFile, overridden, value_files
-from consul_cluster.cli.convert.vault_values import vault_outcomes
 from consul_cluster.cli.convert.yaml_text import comments, key_lines
 
 # The stack does the opposite if these are off.
@@ -30,6 +29,24 @@ _NEEDS = {"ui.metrics.enabled": "baseURL", "ui.ingress.enabled": "hosts", "ingre
 
 _RANKS = {path: rank for rank, path in enumerate(HELM_VALUES)}
 _GROUPS = {path[: dot.start()] for path in CHART_PATHS for dot in re.finditer(r"\.", path)}
+
+# The values below `global.secretsBackend.vault`, by the key in the setting vaultCa.
+_VAULT_KEYS = {
+    "address": "connectCA.address",
+    "role": "consulServerRole",
+    "rootPkiPath": "connectCA.rootPKIPath",
+    "intermediatePkiPath": "connectCA.intermediatePKIPath",
+    "authPath": "connectCA.authMethodPath",
+}
+
+_VAULT_BY_HAND = {
+    "connectCA.intermediatePKIPath": "two clusters cannot share this path: give the stack a new secrets engine, and "
+    "bind the role to its servers' ServiceAccount (docs/how-to/addons/vault-ca.md)",
+    "ca.secretName": "the stack does not read this Secret: copy its certificate to vaultCa.caCertificate",
+    "connectCA.additionalConfig": "vaultCa has no further options, and none for Vault's namespaces: set the "
+    "certificates' lifetimes and key types with consul connect ca set-config",
+    "vaultNamespace": "the namespaces of Vault Enterprise are not supported: use paths in the root namespace",
+}
 
 
 def chart_values(documents: Sequence[Document]) -> Tree:
@@ -88,13 +105,31 @@ def _outcomes(origin: Carried, keys: Keys, values: Tree) -> Iterator[Outcome]:
     elif path == "syncCatalog.toConsul" and not flag_at(value) and flag_at(group, "toK8S", default=True):
         yield Note(file, path, counterpart("syncCatalog").advice)
     elif path == "global.secretsBackend":
-        yield from vault_outcomes(origin, map_at(value, "vault"))
+        yield from _vault_outcomes(origin, map_at(value, "vault"))
     elif path in _NEEDS:
         yield Note(file, path, advice, needs_action=_is_idle(values, (*keys[:-1], _NEEDS[path])))
     elif advice:
         yield Note(file, path, advice, needs_action)
     else:
         yield from copied(origin, setting, value)
+
+
+def _vault_outcomes(origin: Carried, vault: Tree) -> Iterator[Outcome]:
+    """Yield the outcomes of `global.secretsBackend`, whose group `vault` is enabled."""
+
+    def value(path: str) -> str:
+        return text_at(vault, *path.split(".")).strip().removeprefix("{}").strip()
+
+    # With one of these empty, the chart uses the built-in CA.
+    is_ca = all(value(path) for key, path in _VAULT_KEYS.items() if key not in ("role", "authPath"))
+    yield Note(origin.source, origin.key, counterpart(origin.key).advice, needs_action=not is_ca)
+    if not is_ca:
+        return
+    settings = {"vaultCa": {key: value(path) for key, path in _VAULT_KEYS.items() if value(path)}}
+    yield origin._replace(key=f"{origin.key}.vault.connectCA", settings=settings)
+    yield from (
+        Note(origin.source, f"{origin.key}.vault.{path}", text) for path, text in _VAULT_BY_HAND.items() if value(path)
+    )
 
 
 def _has_unknown_switch(keys: Keys, value: Any) -> bool:

@@ -9,12 +9,7 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from functools import cache
 
-from consul_cluster.addons.syncs.program.annotations import (
-    CHART_INJECT,
-    MESH,
-    UPSTREAMS,
-    asks_for_transparent_proxy,
-)
+from consul_cluster.addons.syncs.program.annotations import CHART_INJECT, MESH, UPSTREAMS, asks_for_transparent_proxy
 from consul_cluster.cli.convert.chart_pods import CHART, Mesh, known_ports, target_ports
 from consul_cluster.cli.convert.documents import Document
 from consul_cluster.cli.convert.inventory import Inventory, containers_of, is_patch, pod_of

@@ -8,8 +8,7 @@ import pytest
 import yaml
 from pulumi.runtime.rpc import unwrap_rpc_secret
 
-from consul_cluster.addons.monitoring.dashboard import dashboard_model
-from consul_cluster.addons.monitoring.prometheus_objects import RULES_FILE
+from consul_cluster.addons.monitoring.prometheus_objects import RULES_FILE, dashboard_model
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.trust.dns_names import client_dns_names, server_dns_names
 from tests.support.add_ons import alerts_of, tokens_of

@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from consul_cluster.addons.syncs.image_check import CHECK_COMMAND
+from consul_cluster.addons.syncs.add_on import CHECK_COMMAND
 from tests.support.graph import EVERYTHING, declare, development
 
 SYNCS = {"consul-sync": "services", "consul-mesh-sync": "mesh", "consul-rules-sync": "teams"}

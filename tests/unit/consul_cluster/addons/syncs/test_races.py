@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from consul_cluster.addons.catalog.sync import sync_program
+from consul_cluster.addons.catalog.add_on import sync_program
 from consul_cluster.addons.syncs.program.client import StatusError
 from consul_cluster.addons.syncs.program.consul import OvertakenError
 from consul_cluster.addons.syncs.program.kubernetes import Name
