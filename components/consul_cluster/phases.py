@@ -1,4 +1,4 @@
-"""The phases of every update. What each changes, and why in this order: agents/README.md, Update."""
+"""The phases of every update. What each changes, and why in this order: resources/agents/README.md, Update."""
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

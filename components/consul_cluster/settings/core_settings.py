@@ -153,8 +153,7 @@ class CoreSettings(
         changed = (name for name in conflict.fields if getattr(self, name) != type(self).model_fields[name].default)
         name = next(changed, conflict.fields[0])
         value = conflict.value or getattr(self, name)
-        problem = self.problem(name, None if value in ("", (), {}) else value, conflict.reason, conflict.path)
-        return problem._replace(allowed="") if problem.reason else problem
+        return self.problem(name, None if value in ("", (), {}) else value, conflict.reason, conflict.path)
 
     def _names_agents(self, host: str) -> bool:
         """Return whether agents verify each other by a host name: the Ingress' certificate has the same CA."""

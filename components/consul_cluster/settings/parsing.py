@@ -128,10 +128,14 @@ class ParsedSettings(SettingsModel):
             if _decoded(config[key], entry) not in (_BLANK, entry.default_value(), values[entry.key])
         ]
 
-    def problem(self, name: str, value: Any, reason: str = "", path: str = "") -> Problem:
-        """Return the problem that a field cannot have a value. The value of a secret is hidden."""
+    def problem(self, name: str, value: Any, reason: str = "", path: str = "", *, allowed: bool = False) -> Problem:
+        """Return the problem that a field cannot have a value. The value of a secret is hidden.
+
+        A `reason` says what to do, so the problem lists the setting's allowed values only if `allowed` is true.
+        """
         (entry,) = (entry for entry in self.entries() if entry.name == name)
-        return self._public(Problem(entry.key, value, entry.setting.allowed, reason, path))
+        listed = entry.setting.allowed if allowed or not reason else ""
+        return self._public(Problem(entry.key, value, listed, reason, path))
 
     def doubtful(self) -> Iterator[Problem]:
         """Yield the values that may not be what somebody wrote: without a value, or changed by YAML.

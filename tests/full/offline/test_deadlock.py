@@ -1,4 +1,4 @@
-"""The servers' liveness probe finds the deadlock of a real Consul after a restore (agents/README.md)."""
+"""The servers' liveness probe finds the deadlock of a real Consul after a restore (resources/agents/README.md)."""
 
 import os
 from collections.abc import Generator

@@ -134,7 +134,7 @@ def _check_api(settings: Settings, api: Api, policy: Any, *others: Any) -> None:
     Without a cluster, the provider returns the inputs of every changed object, so the check is skipped.
     """
     if is_connected() and policy and not policy.get("uid") and any(other and other.get("uid") for other in others):
-        raise SettingsError([settings.problem(api.setting, True, api.absence())._replace(allowed="")])
+        raise SettingsError([settings.problem(api.setting, True, api.absence())])
 
 
 def _create_config(

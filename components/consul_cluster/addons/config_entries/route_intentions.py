@@ -76,7 +76,7 @@ def unusable_routes(declared: Sequence[ConfigEntry], settings: Settings) -> Iter
             )
         else:
             continue
-        yield settings.problem("api_gateways", service, reason, route.place)._replace(allowed="")
+        yield settings.problem("api_gateways", service, reason, route.place)
 
 
 def _sources(entries: Sequence[ConfigEntry]) -> dict[tuple[str, str], Any]:

@@ -150,11 +150,11 @@ def unusable_entries(naming: Naming, settings: Settings) -> Iterator[Problem]:
     listed = listed_services(settings)
     for service, field, path in mentions(settings):
         if reason := _why_impossible(service, naming, listed):
-            yield settings.problem(field, service, reason, path)._replace(allowed="")
+            yield settings.problem(field, service, reason, path)
     if (size := len(entries_file(settings)) // 1024) > _MOST_KIB:
         reason = f'intentions and configEntries have {size} KiB as JSON; at most {_MOST_KIB} KiB. Use "*" for more'
         field = "intentions" if settings.intentions else "config_entries"
-        yield settings.problem(field, NOT_SHOWN, reason)._replace(allowed="")
+        yield settings.problem(field, NOT_SHOWN, reason)
 
 
 def _ignored_jwts(settings: Settings) -> Iterator[Problem]:
@@ -165,7 +165,7 @@ def _ignored_jwts(settings: Settings) -> Iterator[Problem]:
             http = f"put {{Kind: service-defaults, Name: {name}, Protocol: http}} into configEntries"
             reason = f"Consul ignores it for TCP: {'write it for each service' if name == ANY_SERVICE else http}"
             path = f"[{index}].{key_in(entry, 'JWT')}"
-            yield settings.problem("config_entries", NOT_SHOWN, reason, path)._replace(allowed="")
+            yield settings.problem("config_entries", NOT_SHOWN, reason, path)
 
 
 def _why_impossible(service: str, naming: Naming, listed: set[str]) -> str:

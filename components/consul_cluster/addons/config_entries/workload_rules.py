@@ -55,7 +55,7 @@ def workload_problems(settings: Settings, workloads: Collection[Workload]) -> It
         if service in inspected:
             field, remedy = inspected[service]
             reason = f"{namespace}/{service} has several ports in the mesh, so its Envoy cannot inspect HTTP. {remedy}"
-            yield settings.problem(field, NOT_SHOWN, reason)._replace(allowed="")
+            yield settings.problem(field, NOT_SHOWN, reason)
 
 
 def admission_rules(settings: Settings) -> Iterator[Part]:

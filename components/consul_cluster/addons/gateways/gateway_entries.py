@@ -103,7 +103,7 @@ def unusable_gateways(settings: Settings, running_image: str = "") -> Iterator[P
         *_parent_faults(settings),
         *_ui_faults(settings),
     ):
-        yield settings.problem(fault.field, fault.value, fault.reason, fault.path)._replace(allowed="")
+        yield settings.problem(fault.field, fault.value, fault.reason, fault.path)
 
 
 class _Fault(NamedTuple):

@@ -50,7 +50,7 @@ def _judge(settings: Settings, answers: Sequence[Sequence[str] | KubectlError]) 
             f"{f' and {more} more' if more > 0 else ''}. Set image back, run pulumi up with such an envoyImage, "
             "replace the pods in the mesh, and then upgrade Consul"
         )
-        yield settings.problem("image", image, reason)._replace(allowed="")
+        yield settings.problem("image", image, reason)
 
 
 def pods_with_old_envoy(pods: Iterable[Mapping[str, Any]], image: str) -> Iterator[str]:

@@ -71,4 +71,4 @@ def _shared_namespace(settings: Settings) -> Iterator[Problem]:
     """Yield a problem if the chart's namespace is the cluster's."""
     if settings.chart_namespace == settings.namespace:
         reason = "it is the cluster's namespace: give the chart a namespace of its own, such as consul-gateways"
-        yield settings.problem("chart_namespace", settings.chart_namespace, reason)._replace(allowed="")
+        yield settings.problem("chart_namespace", settings.chart_namespace, reason)

@@ -126,7 +126,7 @@ def _problems(naming: Naming, settings: Settings, update: Update) -> Iterator[Pr
         reason = "this update also changes tokens or the version of Consul: add vaultCa in an update of its own"
     else:
         return
-    yield settings.problem("vault_ca", address, reason, ".address")._replace(allowed="")
+    yield settings.problem("vault_ca", address, reason, ".address")
 
 
 def _connections(naming: Naming, ports: Sequence[int]) -> Iterator[Connection]:
@@ -149,7 +149,7 @@ def _judge_removal(settings: Settings, update: Update, answers: Sequence[bool | 
             "it is missing, but Vault is still the CA of the mesh. Put it back with enabled: false, and run pulumi up. "
             "Then remove it"
         )
-        yield settings.problem("vault_ca", NOT_SHOWN, reason)._replace(allowed="")
+        yield settings.problem("vault_ca", NOT_SHOWN, reason)
 
 
 def _expiry_alert(naming: Naming, settings: Settings) -> dict[str, Any]:

@@ -67,7 +67,7 @@ def restore(
 
 
 def _deadlocks(server: Server, cluster: RecordedCluster) -> Iterator[str]:
-    """Yield a message for each server that the restore has deadlocked (agents/README.md, Deadlocks in Consul)."""
+    """Yield a message for each server that the restore has deadlocked (resources/agents/README.md)."""
     if tag_version(cluster.confirmed.image) >= _WITHOUT_DEADLOCK:
         return
     for pod in cluster.server_pods:

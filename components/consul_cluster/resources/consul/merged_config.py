@@ -86,7 +86,7 @@ def refused_configs(naming: Naming, settings: CoreSettings, stanzas: Mapping[str
                 reason += ", because maxValueSize is set"
             elif not instead:
                 reason += ", which this program sets itself, or needs at Consul's default"
-            yield settings.problem(name, NOT_SHOWN, reason)
+            yield settings.problem(name, NOT_SHOWN, reason, allowed=True)
         elif unusable := sorted(key for key in _ca_keys(extra) if not _is_ca_option(key)):
             reason = (
                 f"its connect.ca_config must not have {', '.join(unusable)}: no ConfigMap may have a key or a token, "
@@ -97,10 +97,12 @@ def refused_configs(naming: Naming, settings: CoreSettings, stanzas: Mapping[str
             yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed=allowed)
         elif settings.acl_enabled and (registered := sorted(_REGISTRATIONS & {key.lower() for key in extra})):
             reason = f"it must not have {', '.join(registered)}, which need a token: no ConfigMap may have a secret"
-            yield settings.problem(name, NOT_SHOWN, f"{reason}. A service can register itself, with serviceTokens")
+            yield settings.problem(
+                name, NOT_SHOWN, f"{reason}. A service can register itself, with serviceTokens", allowed=True
+            )
         elif settings.acl_enabled and _has_blind_watch(extra):
             reason = "ACLs would show its watches nothing. Run consul watch in a pod, with accessTokens"
-            yield settings.problem(name, NOT_SHOWN, reason)._replace(allowed="")
+            yield settings.problem(name, NOT_SHOWN, reason)
 
 
 def unequal_limits(naming: Naming, settings: CoreSettings) -> Iterator[str]:

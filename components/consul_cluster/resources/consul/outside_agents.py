@@ -44,5 +44,5 @@ def unusable_names(naming: Naming, settings: CoreSettings) -> Iterator[Problem]:
     for agent, address in settings.outside_agents.items():
         if agent.startswith(f"{naming.name}-"):
             reason = f"names that begin with {naming.name}- are those of pods"
-            yield settings.problem("outside_agents", address, reason, f".{agent}")
+            yield settings.problem("outside_agents", address, reason, f".{agent}", allowed=True)
             return

@@ -137,7 +137,7 @@ def unknown_services(naming: Naming, settings: CoreSettings, others: Sequence[st
     ]
     if unknown := [name for name in settings.service_metadata if name not in names]:
         reason = f"the cluster has no such Service; it has {', '.join(names)}"
-        yield settings.problem("service_metadata", NOT_SHOWN, reason, as_path(unknown[0]))._replace(allowed="")
+        yield settings.problem("service_metadata", NOT_SHOWN, reason, as_path(unknown[0]))
 
 
 def _stable_clients(naming: Naming, settings: CoreSettings) -> Sequence[str]:

@@ -57,11 +57,6 @@ def missing_lock(settings: CoreSettings, facts: Facts) -> Iterator[str]:
 
 def platform_problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
     """Yield the settings that cannot work on this Kubernetes. The volumes of running servers are not judged."""
-    for problem in _problems(settings, update, platform):
-        yield problem._replace(allowed="")
-
-
-def _problems(settings: CoreSettings, update: Update, platform: Platform) -> Iterator[Problem]:
     if isinstance(platform.nodes, Sequence):
         for ordinal in update.new_volumes:
             if ordinal < len(settings.storage_nodes):

@@ -2,11 +2,11 @@
 
 import json
 
+import pulumi
 import pytest
 
 from consul_cluster.addons.catalog.annotated_services import Workload
 from consul_cluster.addons.config_entries.workload_rules import implied_owners, workload_problems
-from consul_cluster.settings import SettingsError
 from tests.support.graph import declare, development
 
 ONE = {"client_namespaces": ["shop", "blog"], "mesh_namespaces": ["shop"], "register_pods": True}
@@ -47,7 +47,7 @@ def test_a_name_without_an_owner_is_refused_with_the_line_to_write(settings, pod
 
 
 def test_the_refusal_needs_no_cluster():
-    with pytest.raises(SettingsError, match=r"Replace NAMESPACE with the owner.*\n.*\[NAMESPACE/db, NAMESPACE/web\]"):
+    with pytest.raises(pulumi.RunError, match=r"Replace NAMESPACE with the owner.*\n.*\[NAMESPACE/db, NAMESPACE/web\]"):
         declare(development(**TWO, **RULE))
 
 

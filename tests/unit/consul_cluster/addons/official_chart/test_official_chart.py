@@ -3,11 +3,11 @@
 import base64
 from typing import Any
 
+import pulumi
 import pytest
 
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.trust.dns_names import server_dns_names
-from consul_cluster.settings import SettingsError
 from tests.support.chart_values import chart_values
 from tests.support.graph import declare, production
 
@@ -39,7 +39,7 @@ def test_a_stack_that_may_not_create_its_namespace_does_not_create_the_charts() 
 
 
 def test_the_clusters_namespace_is_refused() -> None:
-    with pytest.raises(SettingsError, match=r'chartNamespace = "consul" .* give the chart a namespace of its own'):
+    with pytest.raises(pulumi.RunError, match=r'chartNamespace = "consul" .* give the chart a namespace of its own'):
         declare(production(chart_namespace="consul"))
 
 

@@ -78,7 +78,7 @@ def test_without_a_default_class_the_others_are_named():
     settings, platform = development(storage_nodes=()), Platform(PLAIN, Classes(["gp2"]))
     with pytest.raises(pulumi.RunError, match=r"no default StorageClass; it has gp2\. Set storageClass; or create"):
         decide(settings, facts_of(settings, platform=platform))
-    depends = pulumi.ResourceOptions(depends_on=[object.__new__(pulumi.Resource)])
+    depends = pulumi.ResourceOptions(depends_on=[Mock(pulumi.Resource)])
     assert not decide(settings, facts_of(settings, platform=platform, opts=depends)).settings.names_storage
 
 
