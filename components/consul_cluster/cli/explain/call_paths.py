@@ -1,8 +1,11 @@
 """How a pod in the mesh reaches an upstream: by its annotations or its transparent proxy, and at which port. Pure."""
 
-import re
-
-from consul_cluster.addons.syncs.program.annotations import MESH, TRANSPARENT, UPSTREAMS
+from consul_cluster.addons.syncs.program.annotations import (
+    MESH,
+    UPSTREAMS,
+    asks_for_transparent_proxy,
+    listed_upstreams,
+)
 from consul_cluster.cli.explain.facts import Facts, Json, Upstream
 
 
@@ -13,14 +16,15 @@ def annotations_of(pod: Json) -> Json:
 
 def is_transparent(pod: Json) -> bool:
     """Return whether a pod asks for a transparent proxy."""
-    return TRANSPARENT in map(str.strip, re.split("[,\n]", annotations_of(pod).get(MESH, "").lower()))
+    return asks_for_transparent_proxy(annotations_of(pod).get(MESH, ""))
 
 
 def addresses_of(pod: Json, service: str) -> list[str]:
     """Return where the application must call a service, if its annotations list it."""
-    local, named = (re.findall(r"([^\s,:]+) *: *(\d+)", annotations_of(pod).get(key, "")) for key in (MESH, UPSTREAMS))
-    addresses = [f"127.0.0.1:{port}" for name, port in local if name == service]
-    return addresses + [f"{host}:{port}" for host, port in named if host.partition(".")[0] == service]
+    local, named = (listed_upstreams(annotations_of(pod).get(key, "")) for key in (MESH, UPSTREAMS))
+    addresses = [f"127.0.0.1:{port}" for name, port in local if name == service and port.isdecimal()]
+    addresses += [f"{host}:{port}" for host, port in named if host.partition(".")[0] == service and port.isdecimal()]
+    return addresses
 
 
 def transparent_step(facts: Facts, upstream: Upstream) -> tuple[str, str]:

@@ -4,6 +4,7 @@ from dataclasses import replace
 
 import pytest
 
+from consul_cluster.addons.syncs.program.annotations import MESH
 from consul_cluster.cli.explain.facts import Upstream
 from consul_cluster.cli.explain.findings import as_lines, findings
 from tests.unit.consul_cluster.cli.test_explain import ALLOWED, ENTRY, HEALTHY, POD, SETTINGS
@@ -51,6 +52,10 @@ def said(**changes):
             "remove the annotation consul-cluster/check",
         ),
         ({"upstream": replace(DB, name="other")}, "FAIL upstream other is not in the annotation"),
+        (
+            {"pod": pod() | {"metadata": POD["metadata"] | {"annotations": {MESH: "db:sql"}}}, "upstream": DB},
+            "FAIL upstream db is not in the annotation",
+        ),
         ({"upstream": replace(DB, proxies=0)}, "FAIL upstream db is not in the mesh"),
         ({"upstream": replace(DB, intentions={"db": None})}, "FAIL intention no intention allows web to connect to db"),
         ({"upstream": replace(DB, envoy_clusters=[{"name": "db"}])}, "FAIL endpoints 0 of the 0 instances of db"),
