@@ -56,13 +56,13 @@ def default_entries(server: Server) -> list[dict[str, Any]]:
 
 def bad_option(entries: Iterable[dict[str, Any]], caller: str, service: str) -> tuple[str, str] | None:
     """Return the text and the remedy for an option that does not work in a transparent call to a service. Pure."""
-    owners = {"TransparentProxy.OutboundListenerPort": caller, "TransparentProxy.DialedDirectly": service}
+    owners = {"DialedDirectly": service, "OutboundListenerPort": caller}
     for entry in entries:
-        for problem in ignored_options(entry):
-            owner = owners.get(problem.split()[0])
-            if owner and (entry["Kind"] == PROXY_DEFAULTS or entry["Name"] == owner):
-                text, _, remedy = problem.partition(". ")
-                return f"{entry['Kind']}/{entry['Name']}: {text}", remedy
+        given: Json = entry.get("TransparentProxy") or {}
+        own = [key for key in owners if entry["Kind"] == PROXY_DEFAULTS or entry["Name"] == owners[key]]
+        for problem in ignored_options({"TransparentProxy": {key: given[key] for key in own if key in given}}):
+            text, _, remedy = problem.partition(". ")
+            return f"{entry['Kind']}/{entry['Name']}: {text}", remedy
     return None
 
 

@@ -1,9 +1,11 @@
 """`explain` names the first step that fails, for the everyday mistakes."""
 
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
+from consul_cluster import addons
 from consul_cluster.addons.syncs.program.annotations import MESH
 from consul_cluster.cli.explain.facts import Upstream
 from consul_cluster.cli.explain.findings import as_lines, findings
@@ -81,3 +83,16 @@ def test_a_pod_that_works_fails_no_step(changes, text):
     lines = said(**changes)
     assert text in lines
     assert "FAIL" not in lines
+
+
+@pytest.mark.parametrize(
+    ("script", "message", "remedy"),
+    [
+        ("catalog/scripts/register.sh", "the pod needs the annotation", "Correct the pod's annotations"),
+        ("catalog/sidecar.sh", "the ServiceAccount may not log in", "Add the ServiceAccount to serviceLogins"),
+        ("mesh/scripts/join.sh", "the mesh sync has not created the node", "has no Service consul-mesh-pods"),
+    ],
+)
+def test_a_message_of_the_sidecar_gets_its_own_remedy(script, message, remedy):
+    assert f'echo "{message}' in (Path(addons.__file__).parent / script).read_text()
+    assert remedy in said(logins=[], log=message)
