@@ -63,6 +63,11 @@ class RecordedCluster:
         return self.naming.server_pods(self.record.server_replicas)
 
     @property
+    def declared_servers(self) -> Sequence[str]:
+        """Return the names of the servers' pods by the settings, which the last update may not have recorded."""
+        return self.naming.server_pods(int(self.settings["serverReplicas"]))
+
+    @property
     def peers(self) -> Mapping[str, Mapping[str, Any]]:
         """Return the entries of the setting `peers`."""
         return self.settings.get("peers", {})
@@ -108,31 +113,28 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
         if resource["type"] == COMPONENT_TYPE:
             urn, settings = resource["urn"], Settings.default_values() | resource["inputs"]
             naming = Naming(_name(urn), settings["namespace"])
-            children = {
-                type_: {
-                    _name(child["urn"]): child
-                    for child in resources
-                    if child["type"] == type_ and child.get("parent") == urn
-                }
-                for type_ in (STASH_TYPE, _CA_TYPE, _JOB_TYPE, _DEPLOYMENT_TYPE)
-            }
-            record = read_record(naming, {child["urn"]: child["outputs"] for child in children[STASH_TYPE].values()})
+            children = [child for child in resources if child.get("parent") == urn]
+            stashes = _by_name(children, STASH_TYPE).values()
+            record = read_record(naming, {stash["urn"]: stash["outputs"] for stash in stashes})
             if record.later_format:
                 raise OperationError(record.later_format)
-            certificates = {name: child["outputs"]["certPem"] for name, child in children[_CA_TYPE].items()}
+            certificates = {name: ca["outputs"]["certPem"] for name, ca in _by_name(children, _CA_TYPE).items()}
             yield RecordedCluster(
                 naming,
                 certificates | _given(naming, settings),
                 record,
                 settings,
-                children[_JOB_TYPE].get(naming.acl, {}).get("inputs"),
-                [*children[_DEPLOYMENT_TYPE]],
+                _by_name(children, _JOB_TYPE).get(naming.acl, {}).get("inputs"),
+                [*_by_name(children, _DEPLOYMENT_TYPE)],
                 [
                     {**each["outputs"], INPUTS: each["inputs"], IGNORED: each.get("ignoreChanges", ())}
-                    for each in resources
-                    if each.get("parent") == urn and _is_lasting(each)
+                    for each in filter(_is_lasting, children)
                 ],
             )
+
+
+def _by_name(resources: Sequence[Mapping[str, Any]], type_: str) -> dict[str, Mapping[str, Any]]:
+    return {_name(resource["urn"]): resource for resource in resources if resource["type"] == type_}
 
 
 def _is_lasting(resource: Mapping[str, Any]) -> bool:

@@ -4,15 +4,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from consul_cluster.basics.identity import (
-    AGENT,
-    CLIENT,
-    COMPONENT_LABEL,
-    COMPONENT_TYPE,
-    INSTANCE_LABEL,
-    NAME_LABEL,
-    SERVER,
-)
+from consul_cluster.basics.identity import CLIENT, COMPONENT_TYPE, SERVER
+from consul_cluster.basics.naming import Naming
 
 from .patches import with_patches
 from .pods import creates_pods, pod_labels
@@ -74,7 +67,7 @@ class DeclaredCluster:
         ]
 
     def _agents(self, component: str) -> Sequence[Resource]:
-        labels = {NAME_LABEL: AGENT, INSTANCE_LABEL: self.name, COMPONENT_LABEL: component}
+        labels = Naming(self.name, self.namespace or "").labels(component)
         return [part for part in self.parts if creates_pods(part) and has_labels(pod_labels(part), labels)]
 
 

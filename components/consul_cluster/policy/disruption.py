@@ -2,13 +2,13 @@
 
 from collections.abc import Iterator, Sequence
 
+from consul_cluster.basics.identity import HOSTNAME_LABEL
+
 from .clusters import DeclaredCluster, clusters
 from .pods import pod_labels, pod_spec
 from .resources import Resource, Violation
 from .selectors import selects
 from .values import UNKNOWN, dig, leaves, sequence
-
-_NODE = "kubernetes.io/hostname"
 
 
 def missing_budget_or_spread(stack: Sequence[Resource]) -> Iterator[Violation]:
@@ -39,7 +39,7 @@ def _missing_spread(cluster: DeclaredCluster, servers: Resource) -> Iterator[Vio
     yield Violation(
         servers,
         f"its pods' spread over nodes is {spread}",
-        f"a topology spread of maxSkew 1 over {_NODE} with whenUnsatisfiable DoNotSchedule, "
+        f"a topology spread of maxSkew 1 over {HOSTNAME_LABEL} with whenUnsatisfiable DoNotSchedule, "
         "or required pod anti-affinity; in development also ScheduleAnyway or preferred",
         "Spread the servers, so that losing one node never stops the majority of them.",
     )
@@ -60,7 +60,7 @@ def _spread(servers: Resource) -> object:
     found = {
         strength
         for strength, term in terms
-        if dig(term, "topologyKey") == _NODE and selects(dig(term, "labelSelector"), labels, if_unknown=True)
+        if dig(term, "topologyKey") == HOSTNAME_LABEL and selects(dig(term, "labelSelector"), labels, if_unknown=True)
     }
     if "required" not in found and any(leaf.value is UNKNOWN for part in (spreads, affinity) for leaf in leaves(part)):
         return UNKNOWN

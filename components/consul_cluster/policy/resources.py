@@ -4,7 +4,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 
-from .values import dig, mapping
+from .values import dig
 
 
 @dataclass(frozen=True)
@@ -50,11 +50,6 @@ class Resource:
     def namespace(self) -> Any:
         """Return its namespace; UNKNOWN if only the update will know it."""
         return self.get("metadata", "namespace") or "default"
-
-    @property
-    def labels(self) -> Mapping[str, Any]:
-        """Return its labels."""
-        return mapping(self.get("metadata", "labels"))
 
     def __str__(self) -> str:
         """Return kind, namespace and name, such as `Service consul/consul-ui`."""

@@ -11,10 +11,9 @@ from typing import Any
 import typer
 
 from consul_cluster.basics.identity import COMPONENT_TYPE
-from consul_cluster.basics.kubectl import Kubectl
+from consul_cluster.basics.kubectl import Kubectl, Object
 from consul_cluster.cli.adoption import live_values
 from consul_cluster.cli.adoption.existing_objects import Resource, existing, has_generated_name
-from consul_cluster.cli.adoption.live_values import Object
 from consul_cluster.cli.adoption.lost_ca import declare_new_ca, trust_new_ca
 from consul_cluster.cli.recorded_clusters import RecordedCluster, clusters, export, resources_of
 from consul_cluster.cli.rotation.steps import Target

@@ -8,7 +8,8 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
-from consul_cluster.cli.adoption.live_values import GENERATED, Object
+from consul_cluster.basics.kubectl import Object
+from consul_cluster.cli.adoption.live_values import GENERATED
 
 Resource = dict[str, Any]
 """A resource as Pulumi's state has it."""

@@ -7,14 +7,12 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import count, takewhile
 from typing import Any
 
+from consul_cluster.basics.kubectl import Object
 from consul_cluster.basics.naming import Naming
 from consul_cluster.cli.server import agent_container
 from consul_cluster.resources.consul.acl_tokens import DESCRIPTION_PREFIX, RECOVERY
 from consul_cluster.resources.consul.agent_config import KEYRING_FILE, SERVER_ACL
 from consul_cluster.settings.generations import GOSSIP_KEYS, TOKEN_SETTINGS, generation_name
-
-Object = Mapping[str, Any]
-"""An object as Kubernetes' API returns it."""
 
 GENERATED = "[0-9a-f]{8}"
 """A pattern for the end of a name that Pulumi generates."""

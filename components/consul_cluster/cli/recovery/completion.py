@@ -21,7 +21,7 @@ def wait_until_complete(stack: str, cluster: RecordedCluster) -> None:
 
     Raises OperationError after 15 minutes.
     """
-    declared = int(cluster.settings["serverReplicas"])
+    declared = len(cluster.declared_servers)
     complete, waits = 0, ""
     for _ in poll(_TIMEOUT_SECONDS, _POLL_SECONDS):
         try:

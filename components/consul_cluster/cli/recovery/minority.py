@@ -78,7 +78,7 @@ def look(stack: str, cluster: RecordedCluster) -> Servers:
     server.kubectl("get", "pods")  # raises OperationError if Kubernetes does not answer
     with ThreadPoolExecutor(len(names)) as pool:
         answers = pool.map(_ask, [replace(server, pod=name) for name in names])
-    declared = cluster.naming.server_pods(int(cluster.settings["serverReplicas"]))
+    declared = cluster.declared_servers
     found = {name: answer for name, answer in zip(names, answers, strict=True) if name in declared or _answers(answer)}
     for name, answer in found.items():
         print(f"{name}: {answer}", flush=True)

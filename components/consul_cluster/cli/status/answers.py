@@ -309,8 +309,7 @@ def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], p
 
 def _environment(cluster: RecordedCluster, pods: Collection[str]) -> dict[str, str]:
     """Return the variables of the pre-flight check's script: components/consul_cluster/resources/jobs/preflight.py."""
-    naming = cluster.naming
-    servers = naming.server_pods(int(cluster.settings["serverReplicas"]))
+    naming, servers = cluster.naming, cluster.declared_servers
     fingerprints = [
         cluster.record.fingerprints.get(generation_name(GOSSIP_KEY, generation), "")
         for generation in cluster.generations(GOSSIP_KEYS)

@@ -161,11 +161,10 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
 
 
 def _declared(cluster: RecordedCluster, answers: Answers) -> list[str]:
-    servers, clients = (int(cluster.settings[key]) for key in ("serverReplicas", "clientReplicas"))
-    own = cluster.naming.client_pods(clients)
+    own = cluster.naming.client_pods(int(cluster.settings["clientReplicas"]))
     if _on_every_node(cluster):
         own = [name for name, pod in answers.pods.items() if pod["metadata"]["labels"].get(COMPONENT_LABEL) == CLIENT]
-    return [*cluster.naming.server_pods(servers), *own]
+    return [*cluster.declared_servers, *own]
 
 
 def _on_every_node(cluster: RecordedCluster) -> bool:
@@ -183,7 +182,7 @@ def _raft(peer: Mapping[str, Any] | None, answer: AgentAnswer | None) -> str | N
 
 def _why_no_leader(cluster: RecordedCluster, answers: Answers) -> str:
     """Return what to do. Only servers that know no leader, or that do not run, show that there is none."""
-    servers = cluster.naming.server_pods(int(cluster.settings["serverReplicas"]))
+    servers = cluster.declared_servers
     known = [answers.agents[name].knows_leader for name in servers if name in answers.agents]
     # A pod that runs and is not ready may have a server that leads.
     running = [name for name in servers if pod_state(answers.pods.get(name)).startswith(READY)]
@@ -268,7 +267,7 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
         else:
             hours = int(cluster.settings["snapshotMaxAgeHours"])
             remedy = "docs/how-to/addons/snapshots.md, Know that they work"
-        since = _last_success(answers, name) or _time(cron_job["metadata"]["creationTimestamp"])
+        since = _last_success(answers, name) or datetime.fromisoformat(cron_job["metadata"]["creationTimestamp"])
         if since < now - timedelta(hours=hours):
             yield f"The CronJob {name} has not succeeded for {hours} h: {remedy}"
 
@@ -279,11 +278,7 @@ def _images(answers: Answers) -> Iterator[str]:
 
 def _last_success(answers: Answers, cron_job: str) -> datetime | None:
     time = answers.cron_jobs.get(cron_job, {}).get("status", {}).get("lastSuccessfulTime")
-    return _time(time) if time else None
-
-
-def _time(text: str) -> datetime:
-    return datetime.fromisoformat(text)
+    return datetime.fromisoformat(time) if time else None
 
 
 def _expiry(certificate: str) -> datetime:
