@@ -10,7 +10,7 @@ Route = Mapping[str, Any]
 
 def routes_of(server: Server, gateway: str) -> list[Route]:
     """Return the routes of an API gateway, by its service. Raises OperationError if Consul does not answer."""
-    routes = (route for kind in ("http-route", "tcp-route") for route in server.call(f"config/{kind}?stale"))
+    routes = server.config_entries("http-route", "tcp-route")
     return [route for route in routes if any(parent["Name"] == gateway for parent in route.get("Parents") or ())]
 
 

@@ -1,13 +1,14 @@
 """Run `consul` and call Consul's API in the pod of a server, with the management token."""
 
 import json
+import shlex
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from typing import IO, Any, Self
 
 from consul_cluster.basics.identity import AGENT, CLIENT, selector
-from consul_cluster.basics.kubectl import Input, Kubectl
+from consul_cluster.basics.kubectl import Input, Kubectl, Object
 from consul_cluster.basics.naming import Naming
 from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.terminal import TIMEOUT_SECONDS, OperationError, kubectl_errors
@@ -34,15 +35,15 @@ case $answer in *200) printf %s "${answer%200}" ;; *) echo "${answer%???}" >&2; 
 """
 
 
-def agent_container(agents: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the container of the agents in a StatefulSet or DaemonSet, which may also have sidecars. Pure."""
-    return container_of_agent(agents["spec"]["template"])
-
-
-def container_of_agent(pod: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the agent's container in a pod or a pod template. Pure."""
+def agent_container(pod: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the agent's container in a pod or a pod template, which may also have sidecars. Pure."""
     containers: list[dict[str, Any]] = pod["spec"]["containers"]
     return next(container for container in containers if container["name"] == AGENT)
+
+
+def exports(variables: Mapping[str, str]) -> str:
+    """Return the lines with which a script sets these variables. Pure."""
+    return "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
 
 
 RESTART = with_library('rm -f "$STARTS"; kill 1').strip()
@@ -76,6 +77,10 @@ class Server:
             return self.prefetched[path]
         answer = self.run(_CALL, method, self.url(path), *([] if body is None else [json.dumps(body)]))
         return json.loads(answer) if answer else None
+
+    def config_entries(self, *kinds: str) -> list[dict[str, Any]]:
+        """Return the config entries of these kinds, also without a leader."""
+        return [entry for kind in kinds for entry in self.call(f"config/{kind}?stale")]
 
     def prefetch(self, *paths: str) -> Self:
         """Return a server whose `call` already has the answers to these paths, from a single `kubectl exec`.
@@ -112,6 +117,11 @@ class Server:
     def objects(self, *arguments: str, stdin: Input = None) -> list[dict[str, Any]]:
         """Return the objects that `kubectl get` finds in the cluster's namespace with these arguments."""
         return json.loads(self.kubectl("get", *arguments, "--output=json", stdin=stdin))["items"]
+
+    def find(self, kind: str, name: str, namespace: str = "") -> Object:
+        """Return an object, by default in the cluster's namespace; empty if there is none."""
+        other = ["--namespace", namespace] if namespace else []
+        return json.loads(self.kubectl(*other, "get", kind, name, "--ignore-not-found", "--output=json") or "{}")
 
     def create(self, manifest: Mapping[str, Any]) -> str:
         """Create a Kubernetes object and return its kind and name, as kubectl takes them."""

@@ -113,7 +113,7 @@ def folder(servers: Object, namespace: str) -> dict[str, Any]:
 
     `servers` is the servers' StatefulSet.
     """
-    for mount in agent_container(servers)["volumeMounts"]:
+    for mount in agent_container(servers["spec"]["template"])["volumeMounts"]:
         if found := re.match(rf"{re.escape(namespace)}-([0-9a-f]{{8}})\b", mount.get("subPathExpr", "")):
             value = bytes.fromhex(found[1])
             url_safe = base64.urlsafe_b64encode(value).decode().rstrip("=")
@@ -132,6 +132,7 @@ def confirmed(clients: Object) -> dict[str, int]:
 
     `clients` is the clients' StatefulSet or DaemonSet.
     """
-    environment = {variable["name"]: variable.get("value") for variable in agent_container(clients)["env"]}
+    agent = agent_container(clients["spec"]["template"])
+    environment = {variable["name"]: variable.get("value") for variable in agent["env"]}
     removed = int(environment.get("REMOVED_CAS", 0))
     return {"removedCas": removed, "clientsRestartedFor": removed}

@@ -6,13 +6,14 @@ from typing import Annotated
 
 import typer
 
+from consul_cluster.addons.config_entries.names import PROXY_DEFAULTS
 from consul_cluster.cli.explain.call_paths import addresses_of, is_transparent
 from consul_cluster.cli.explain.facts import Facts, Json, gather, read_pod
 from consul_cluster.cli.explain.findings import as_lines, findings, up_to_failure
 from consul_cluster.cli.explain.gateway_steps import gateway_steps
 from consul_cluster.cli.explain.rule_steps import rule_steps
 from consul_cluster.cli.explain.service_steps import service_steps
-from consul_cluster.cli.explain.transparent_calls import bad_option, default_entries, host_route, mesh_state
+from consul_cluster.cli.explain.transparent_calls import bad_option, host_route, mesh_state
 from consul_cluster.cli.options import Component, Namespace, Stack
 from consul_cluster.cli.recorded_clusters import cluster_of
 from consul_cluster.cli.server import Server, server_of
@@ -93,5 +94,5 @@ def _facts(server: Server, settings: Json, pod: Json, called: re.Match[str] | No
     host = called[0].partition(":")[0].removesuffix(".")
     route = host_route(mesh_state(server, settings), namespace, host, port)
     facts = gather(server, settings, pod, None if route.is_direct else route.service or None)
-    option = bad_option(default_entries(server), facts.service, route.service)
+    option = bad_option(server.config_entries(PROXY_DEFAULTS, "service-defaults"), facts.service, route.service)
     return replace(facts, route=route, called_port=route.port, bad_option=option)

@@ -93,7 +93,7 @@ class Facts:
 
 def read_pod(server: Server, namespace: str, name: str) -> Json:
     """Return a pod. Raises OperationError if there is none."""
-    if not (pod := read_object(server, namespace, "pod", name)):
+    if not (pod := server.find("pod", name, namespace)):
         raise OperationError(f"There is no pod {namespace}/{name}. List the pods: kubectl -n {namespace} get pods")
     return pod
 
@@ -119,12 +119,6 @@ def gather(server: Server, settings: Json, pod: Json, upstream: str | None) -> F
     counters = ask_envoy(server, pod, "stats?format=json&filter=update_rejected") if clusters else None
     rejections = sum(each.get("value", 0) for each in counters["stats"]) if counters else 0
     return Facts(settings, pod, sidecar, log, service, logins, entries, called, namespaces, rejections=rejections)
-
-
-def read_object(server: Server, namespace: str, kind: str, name: str) -> Json:
-    """Return an object of Kubernetes; empty if there is none. Raises OperationError if kubectl fails."""
-    found = server.kubectl("--namespace", namespace, "get", kind, name, "--ignore-not-found", "--output=json")
-    return json.loads(found or "{}")
 
 
 def ask_envoy(server: Server, pod: Json, path: str) -> Json | None:
@@ -185,7 +179,7 @@ def upstream_of(server: Server, settings: Json, source: str, name: str, clusters
 
 def _teams(server: Server, settings: Json) -> dict[str, str]:
     """Return the namespace of each service whose intentions a team can write."""
-    entries = server.call(f"config/{INTENTIONS}?stale")
+    entries = server.config_entries(INTENTIONS)
     taken = {each["Name"] for each in entries if each.get("Meta", {}).get("managed-by") != TEAM_MARK}
     owners = sole_owners(settings["serviceLogins"], settings["meshNamespaces"])
     return {service: team for service, team in owners.items() if service not in taken}

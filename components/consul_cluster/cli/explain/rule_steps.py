@@ -6,7 +6,7 @@ from consul_cluster.addons.syncs.program.teams.checks import Team
 from consul_cluster.addons.syncs.program.teams.config_maps import event_name, read_config_maps
 from consul_cluster.addons.team_rules.names import RULES_SYNC
 from consul_cluster.addons.team_rules.team_services import RULES_LABEL, TEAM_KINDS, sole_owners
-from consul_cluster.cli.explain.facts import Json, read_object
+from consul_cluster.cli.explain.facts import Json
 from consul_cluster.cli.explain.findings import Finding
 from consul_cluster.cli.explain.service_steps import sync_obstacle
 from consul_cluster.cli.merged_names import listed_setting
@@ -16,12 +16,12 @@ from consul_cluster.cli.terminal import OperationError
 
 def rule_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
     """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such ConfigMap."""
-    config_map = read_object(server, namespace, "configmap", name)
+    config_map = server.find("configmap", name, namespace)
     if not (metadata := config_map.get("metadata")):
         raise OperationError(f"There is no ConfigMap {namespace}/{name}. List them: kubectl -n {namespace} get cm")
     yield Finding("label", *_label(metadata))
     yield Finding("sync", *_sync(server, settings, namespace))
-    event = read_object(server, namespace, "event", event_name(metadata))
+    event = server.find("event", event_name(metadata), namespace)
     reported = event.get("involvedObject", {}).get("resourceVersion") == metadata["resourceVersion"]
     yield Finding("entries", *(_reported(event) if reported else _unreported(server, settings, config_map)))
 

@@ -8,7 +8,7 @@ from consul_cluster.addons.syncs.program.annotations import SERVICE, asks_for_re
 from consul_cluster.addons.syncs.program.kubernetes import Name
 from consul_cluster.addons.syncs.program.mesh.cluster_ips import destinations
 from consul_cluster.addons.syncs.program.mesh.differences import is_called
-from consul_cluster.cli.explain.facts import Json, read_object
+from consul_cluster.cli.explain.facts import Json
 from consul_cluster.cli.explain.findings import Finding, name_step
 from consul_cluster.cli.explain.transparent_calls import mesh_state, service_route
 from consul_cluster.cli.merged_names import namespaces_of
@@ -18,7 +18,7 @@ from consul_cluster.cli.terminal import OperationError
 
 def service_steps(server: Server, settings: Json, namespace: str, name: str) -> Iterator[Finding]:
     """Yield the findings. A step may rely on those before it. Raises OperationError if there is no such Service."""
-    if not (found := read_object(server, namespace, "service", name)):
+    if not (found := server.find("service", name, namespace)):
         raise OperationError(f"There is no Service {namespace}/{name}. List them: kubectl -n {namespace} get services")
     in_mesh = namespace in settings.get("meshNamespaces", ()) and _mesh_step(server, settings, Name(namespace, name))
     if in_mesh and not asks_for_registration({**found}):

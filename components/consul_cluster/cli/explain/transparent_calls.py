@@ -49,11 +49,6 @@ def mesh_state(server: Server, settings: Json) -> MeshState:
     )
 
 
-def default_entries(server: Server) -> list[dict[str, Any]]:
-    """Return the entries proxy-defaults and service-defaults."""
-    return [each for kind in (PROXY_DEFAULTS, "service-defaults") for each in server.call(f"config/{kind}?stale")]
-
-
 def bad_option(entries: Iterable[dict[str, Any]], caller: str, service: str) -> tuple[str, str] | None:
     """Return the text and the remedy for an option that does not work in a transparent call to a service. Pure."""
     owners = {"DialedDirectly": service, "OutboundListenerPort": caller}

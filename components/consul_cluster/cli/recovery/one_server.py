@@ -12,7 +12,7 @@ from consul_cluster.basics.kubectl import Object
 from consul_cluster.basics.polling import poll
 from consul_cluster.basics.quorum import majority
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context, container_of_agent
+from consul_cluster.cli.server import CA_CERTIFICATES, Server, agent_container, check_context
 from consul_cluster.cli.temporary_pod import temporary_pod
 from consul_cluster.cli.terminal import OperationError
 from consul_cluster.resources.consul.agent_config import DATA_DIR, NODE_ID_FILE, VOTER_FILE
@@ -102,7 +102,7 @@ def repair_pod(pod: Object, template: Object, role: str) -> dict[str, Any]:
     It has the metadata of the servers' `template`, except for the labels by which Services and the StatefulSet select
     servers. It requests little, because the node may have no room for a second server.
     """
-    agent, spec = container_of_agent(pod), pod["spec"]
+    agent, spec = agent_container(pod), pod["spec"]
     (mount,) = [each for each in agent["volumeMounts"] if each["mountPath"] == DATA_DIR]
     labels = template["metadata"]["labels"] | {NAME_LABEL: role, COMPONENT_LABEL: "repair"}
     small = {"cpu": "50m", "memory": "64Mi", "ephemeral-storage": "16Mi"}

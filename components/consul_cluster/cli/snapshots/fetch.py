@@ -1,6 +1,5 @@
 """Fetch a scheduled snapshot, also if no server runs any more."""
 
-import json
 from pathlib import Path
 
 from consul_cluster.addons.snapshots import SCRIPTS
@@ -19,13 +18,12 @@ def fetch(stack: str, cluster: RecordedCluster, snapshot: str, file: Path) -> No
     """Write a scheduled snapshot, by its ID or `latest`, to a new file. Raises OperationError if there is none."""
     server = Server(cluster.naming)
     name = cluster.naming.of(SNAPSHOT_TEST)
-    found = server.kubectl("get", "cronjob", name, "--ignore-not-found", "--output=json")
-    if not found:
+    if not (cron_job := server.find("cronjob", name)):
         raise OperationError(
             f"The namespace {cluster.naming.namespace} has no scheduled snapshots: set snapshotSchedule, or name a "
             "snapshot that you have saved (docs/how-to/operations/restore.md)"
         )
-    template = json.loads(found)["spec"]["jobTemplate"]["spec"]["template"]
+    template = cron_job["spec"]["jobTemplate"]["spec"]["template"]
     print("Waiting for a pod that can read the snapshots", flush=True)
     with new_file(file) as writable, temporary_pod(server, name, template) as pod:
         check_context(stack, cluster, pod.run(CA_CERTIFICATES))

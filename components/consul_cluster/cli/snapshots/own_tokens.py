@@ -1,6 +1,5 @@
 """Create the ACL tokens of a cluster again after a restore, and delete those of another cluster."""
 
-import json
 from collections.abc import Callable, Generator, Mapping
 from contextlib import contextmanager
 from typing import Any
@@ -61,9 +60,7 @@ def _acl_job(server: Server, cluster: RecordedCluster) -> Mapping[str, Any]:
             f"The stack has no Job {cluster.naming.acl}, which creates the tokens: run pulumi up. Nothing was changed"
         )
     # The stack's state hides what contains a secret setting.
-    name = cluster.acl_job["metadata"]["name"]
-    found = server.kubectl("get", "job", name, "--ignore-not-found", "--output=json")
-    return json.loads(found) if found else cluster.acl_job
+    return server.find("job", cluster.acl_job["metadata"]["name"]) or cluster.acl_job
 
 
 def other_steps(server: Server, container: Mapping[str, Any]) -> list[list[str]]:

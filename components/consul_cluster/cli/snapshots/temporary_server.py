@@ -102,7 +102,7 @@ def server_template(stateful_set: Mapping[str, Any], labels: Mapping[str, str]) 
     The server uses only the loopback address, so no agent and no program reaches it.
     """
     metadata, spec = (stateful_set["spec"]["template"][key] for key in ("metadata", "spec"))
-    server = agent_container(stateful_set)
+    server = agent_container(stateful_set["spec"]["template"])
     mounts = [mount for mount in server["volumeMounts"] if mount["name"] in ("acl", "tmp")]
     container = {key: server[key] for key in ("name", "image", "resources", "securityContext")}
     added = {key: value for key, value in metadata["labels"].items() if key != COMPONENT_LABEL}

@@ -1,7 +1,6 @@
 """Ask Kubernetes and all agents of a cluster at the same time."""
 
 import json
-import shlex
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -19,7 +18,7 @@ from consul_cluster.cli.explain.service_steps import service_problems
 from consul_cluster.cli.gateway_routes import refusal, routes_of
 from consul_cluster.cli.merged_names import merged_names, name_paths
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context
+from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context, exports
 from consul_cluster.cli.status.isolation import isolation_problem
 from consul_cluster.cli.status.last_update import update_problem
 from consul_cluster.cli.status.peer_states import Peerings
@@ -301,9 +300,8 @@ def _token_problem(stack: str, cluster: RecordedCluster, server: Server, *, lead
 
 def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], part: str) -> list[str] | None:
     """Return what a part of the pre-flight check finds; None if it fails."""
-    environment = "".join(f"export {key}={shlex.quote(value)}\n" for key, value in _environment(cluster, pods).items())
     with suppress(OperationError):
-        return server.run(environment + _PREFLIGHT, part).splitlines()
+        return server.run(exports(_environment(cluster, pods)) + _PREFLIGHT, part).splitlines()
     return None
 
 

@@ -12,7 +12,7 @@ from consul_cluster.basics.consul_versions import unmaintained_warning
 from consul_cluster.basics.identity import CLIENT, COMPONENT_LABEL, DAEMON_SET
 from consul_cluster.basics.quorum import majority
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import container_of_agent
+from consul_cluster.cli.server import agent_container
 from consul_cluster.cli.status.answers import AgentAnswer, Answers
 from consul_cluster.cli.status.json_model import JsonModel
 from consul_cluster.cli.status.objects import ObjectReport
@@ -155,8 +155,7 @@ def _agents(cluster: RecordedCluster, answers: Answers) -> Iterator[Agent]:
             version=answer and answer.version,
             certificate_expiry=answer and answer.certificate_expiry,
             disk_used_percent=answer and answer.disk_used_percent,
-            memory_need_percent=answer
-            and need_percent(container_of_agent(answers.pods[name]), answer.memory_need_bytes),
+            memory_need_percent=answer and need_percent(agent_container(answers.pods[name]), answer.memory_need_bytes),
         )
 
 
@@ -273,7 +272,7 @@ def _problems_of_cron_jobs(cluster: RecordedCluster, answers: Answers, now: date
 
 
 def _images(answers: Answers) -> Iterator[str]:
-    return (container_of_agent(pod)["image"] for pod in answers.pods.values())
+    return (agent_container(pod)["image"] for pod in answers.pods.values())
 
 
 def _last_success(answers: Answers, cron_job: str) -> datetime | None:

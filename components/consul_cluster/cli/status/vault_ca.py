@@ -1,6 +1,5 @@
 """Whether Vault can sign the mesh's certificates, and otherwise how long those of the proxies last."""
 
-import shlex
 from collections.abc import Iterator, Sequence
 from concurrent.futures import Executor
 from contextlib import suppress
@@ -13,7 +12,7 @@ from consul_cluster.addons.vault_ca.vault_access import check_environment, provi
 from consul_cluster.basics.identity import selector
 from consul_cluster.cli.explain.facts import ask_envoy
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import Server
+from consul_cluster.cli.server import Server, exports
 from consul_cluster.cli.terminal import OperationError
 from consul_cluster.resources.kubernetes.scripts import read_program, with_library
 
@@ -50,8 +49,7 @@ def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Itera
 def _failed_check(server: Server, cluster: RecordedCluster) -> str:
     """Return the first problem that check_vault.sh finds; or an empty string."""
     variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
-    exports = "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
-    said = server.run(exports + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
+    said = server.run(exports(variables) + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
     return next((line for line in said.splitlines() if not line.endswith("after 0 s:")), "")
 
 
