@@ -19,7 +19,6 @@ from consul_cluster.cli.gateway_routes import refusal, routes_of
 from consul_cluster.cli.merged_names import merged_names, name_paths
 from consul_cluster.cli.recorded_clusters import RecordedCluster
 from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context, exports
-from consul_cluster.cli.status.isolation import isolation_problem
 from consul_cluster.cli.status.last_update import update_problem
 from consul_cluster.cli.status.peer_states import Peerings
 from consul_cluster.cli.status.pod_problems import cannot_start, not_ready, refused_pod
@@ -27,10 +26,10 @@ from consul_cluster.cli.status.vault_ca import vault_problems
 from consul_cluster.cli.terminal import OperationError
 from consul_cluster.cli.token_check import token_problem
 from consul_cluster.resources.agents.memory import NEED_METRICS
-from consul_cluster.resources.consul.agent_config import DATA_DIR, HTTPS_PORT
+from consul_cluster.resources.consul.agent_config import DATA_DIR, DNS_PORT, HTTPS_PORT
 from consul_cluster.resources.jobs import SCRIPTS
 from consul_cluster.resources.kubernetes.pod_state import READY, pod_state
-from consul_cluster.resources.kubernetes.scripts import read_program
+from consul_cluster.resources.kubernetes.scripts import read_program, with_library
 from consul_cluster.settings import MOST_SERVERS
 from consul_cluster.settings.generations import GOSSIP_KEYS, generation_name
 from consul_cluster.state.record import GOSSIP_KEY
@@ -79,6 +78,9 @@ timeout() (
 
 # The pre-flight check, which can also only look at the servers, or at the gossip keys of all members.
 _PREFLIGHT = f"set +e\n{_TIMEOUT}{read_program(SCRIPTS / 'preflight.sh')}"
+
+# No NetworkPolicy of the stack lets a server connect to this port.
+_CONNECT = with_library(f'! connects "$1" {DNS_PORT} || echo open')
 
 
 @dataclass(frozen=True)
@@ -167,7 +169,7 @@ def _ask(stack: str, cluster: RecordedCluster, pool: ThreadPoolExecutor) -> Answ
     best = max(servers, key=lambda pod: (agents[pod].leads, agents[pod].knows_leader, agents[pod].log_index or 0))
     server = replace(server, pod=best, timeout_seconds=_LONG_TIMEOUT_SECONDS)
     check_context(stack, cluster, server.run(CA_CERTIFICATES))
-    isolation = pool.submit(isolation_problem, server, {name: pods[name] for name in agents})
+    isolation = pool.submit(_isolation_problem, server, {name: pods[name] for name in agents})
     keys = pool.submit(_findings, server, cluster, pods, "keys")
     voters = pool.submit(_findings, server, cluster, pods, "servers")
     # Without a leader, each call would wait for one in turn.
@@ -258,6 +260,19 @@ def _ask_pod(server: Server) -> AgentAnswer | str:
         memory_need_bytes=int(sum(map(float, memory.split()))) or None,
         address=agent.get("Member", {}).get("Addr", ""),
     )
+
+
+def _isolation_problem(server: Server, pods: Mapping[str, Mapping[str, Any]]) -> str:
+    """Return what to do if a server reaches a closed port of another of these agents; or else an empty string."""
+    others = {name: ip for name, pod in pods.items() if name != server.pod and (ip := pod["status"].get("podIP"))}
+    with suppress(OperationError):
+        if (other := next(iter(others), None)) and server.run(_CONNECT, others[other]):
+            return (
+                f"NetworkPolicies are not enforced: {server.pod} reaches the closed port {DNS_PORT} of "
+                f"{other}. So any pod can query Consul's DNS, and bypass the intentions of a mesh. "
+                "Make the network plug-in enforce them, and delete any NetworkPolicy that allows all traffic"
+            )
+    return ""
 
 
 def _members(server: Server) -> Sequence[Mapping[str, Any]]:
