@@ -1,12 +1,9 @@
 """The command `consul-cluster`: day-2 operations on a running cluster."""
 
 import time
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from datetime import UTC, datetime
-from enum import StrEnum
-from functools import partial
 from importlib.metadata import version
 from pathlib import Path
 from typing import Annotated
@@ -17,19 +14,16 @@ from consul_cluster.cli.adoption.adopt import adopt as adopt_cluster
 from consul_cluster.cli.convert.cli import convert
 from consul_cluster.cli.explain.cli import explain
 from consul_cluster.cli.maintenance import maint
-from consul_cluster.cli.options import Component, Namespace, Stack
+from consul_cluster.cli.options import Component, ConfigFile, Namespace, Stack, pulumi_options
 from consul_cluster.cli.peering.cli import peer
 from consul_cluster.cli.preview.cli import PACK, preview
 from consul_cluster.cli.recorded_clusters import cluster_of
 from consul_cluster.cli.recovery.minority import EMPTY, look, recover_from_minority
 from consul_cluster.cli.recovery.one_server import repair_server
 from consul_cluster.cli.recovery.total_loss import fetch_last_snapshot, form_cluster
-from consul_cluster.cli.rotation.ca import rotate_ca
-from consul_cluster.cli.rotation.certificates import rotate_certificates
-from consul_cluster.cli.rotation.gossip import rotate_gossip
+from consul_cluster.cli.rotation.cli import rotate
 from consul_cluster.cli.rotation.steps import Target
-from consul_cluster.cli.rotation.tokens import rotate_tokens
-from consul_cluster.cli.server import Server, server_of
+from consul_cluster.cli.server import server_of
 from consul_cluster.cli.snapshots.changes import changed_keys, missing_services, other_changes
 from consul_cluster.cli.snapshots.envoy_streams import renew_streams
 from consul_cluster.cli.snapshots.fetch import fetch as fetch_snapshot
@@ -43,7 +37,7 @@ from consul_cluster.cli.status.answers import ask
 from consul_cluster.cli.status.objects import look_at_objects
 from consul_cluster.cli.status.report import as_text
 from consul_cluster.cli.status.report import status as status_of
-from consul_cluster.cli.terminal import OperationError, errors_presented, require_terminal
+from consul_cluster.cli.terminal import OperationError, errors_presented
 
 WATCH_SECONDS = 5
 
@@ -78,13 +72,10 @@ def _options_of_all_commands(
     pass
 
 
-rotate = typer.Typer(no_args_is_help=True, help="Change keys while the cluster runs.")
 app.add_typer(rotate, name="rotate")
 
-ConfigFile = Annotated[
-    Path | None,
-    typer.Option(help="The stack's settings file, if it is not beside the program.", metavar="FILE", exists=True),
-]
+NewFile = Annotated[Path, typer.Argument(help="The file to create.", metavar="FILE", show_default=False)]
+Yes = Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")]
 
 
 @app.command()
@@ -133,12 +124,7 @@ app.command()(maint)
 
 
 @app.command()
-def snapshot(
-    stack: Stack,
-    file: Annotated[Path, typer.Argument(help="The file to create.", metavar="FILE", show_default=False)],
-    component: Component = None,
-    namespace: Namespace = None,
-) -> None:
+def snapshot(stack: Stack, file: NewFile, component: Component = None, namespace: Namespace = None) -> None:
     """Save all data of the Consul cluster in FILE.
 
     FILE contains all secrets of Consul in plain text, such as ACL tokens. Only its owner can read it.
@@ -151,7 +137,7 @@ def snapshot(
 @app.command()
 def fetch(
     stack: Stack,
-    file: Annotated[Path, typer.Argument(help="The file to create.", metavar="FILE", show_default=False)],
+    file: NewFile,
     snapshot: Annotated[str, typer.Option(help="The ID of a snapshot.", metavar="ID")] = "latest",
     component: Component = None,
     namespace: Namespace = None,
@@ -187,7 +173,7 @@ def restore(
         ),
     ] = None,
     dry_run: Annotated[bool, typer.Option("--dry-run", help="Only show what would change.")] = False,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: Yes = False,
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
@@ -246,7 +232,7 @@ def recover(
     empty: Annotated[
         bool, typer.Option("--empty", help="If no server has data: form a new cluster without data.")
     ] = False,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: Yes = False,
     config_file: ConfigFile = None,
     component: Component = None,
     namespace: Namespace = None,
@@ -263,7 +249,7 @@ def recover(
         servers = look(stack, cluster)
         if {*servers.values()} == {EMPTY}:
             data = None if empty else snapshot or fetch_last_snapshot(stack, cluster)
-            print(form_cluster(stack, cluster, data, _options(config_file), yes=yes))
+            print(form_cluster(stack, cluster, data, pulumi_options(config_file), yes=yes))
         else:
             print(recover_from_minority(stack, cluster, servers, yes=yes))
 
@@ -272,7 +258,7 @@ def recover(
 def repair(
     stack: Stack,
     server: Annotated[str, typer.Argument(help="The server, such as consul-1.", metavar="SERVER", show_default=False)],
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
+    yes: Yes = False,
     component: Component = None,
     namespace: Namespace = None,
 ) -> None:
@@ -286,11 +272,7 @@ def repair(
 
 
 @app.command()
-def adopt(
-    stack: Stack,
-    yes: Annotated[bool, typer.Option("--yes", help="Do not ask for confirmation.")] = False,
-    config_file: ConfigFile = None,
-) -> None:
+def adopt(stack: Stack, yes: Yes = False, config_file: ConfigFile = None) -> None:
     """Recreate the lost state of a stack from the running cluster, and preview the next update.
 
     The cluster keeps its gossip keys and tokens, and no agent restarts. If the private key of its CA is lost, the
@@ -298,108 +280,9 @@ def adopt(
     `pulumi stack init`, with its old settings file. Run the command in the directory of the stack's program.
     """
     with errors_presented():
-        print(adopt_cluster(Target(stack, _options(config_file), yes, component=None, namespace=None)))
+        print(adopt_cluster(Target(stack, pulumi_options(config_file), yes, component=None, namespace=None)))
 
 
 app.command()(peer)
 app.command()(preview)
 app.command()(convert)
-
-Yes = Annotated[bool, typer.Option("--yes", help="Do not ask before each update.")]
-
-
-@rotate.command()
-def gossip(
-    stack: Stack,
-    yes: Yes = False,
-    config_file: ConfigFile = None,
-    component: Component = None,
-    namespace: Namespace = None,
-) -> None:
-    """Replace the gossip key, in three updates of the stack, each with a preview.
-
-    Run it in the directory of the stack's program. It restarts no pod. If it is interrupted, run it again: it continues
-    with the unfinished step. Commit the settings file afterwards.
-    """
-    _rotate(rotate_gossip, Target(stack, _options(config_file), yes, component, namespace))
-
-
-@rotate.command()
-def ca(
-    stack: Stack,
-    yes: Annotated[
-        bool, typer.Option("--yes", help="Do not ask before each update, nor wait until callers trust the new CA.")
-    ] = False,
-    config_file: ConfigFile = None,
-    component: Component = None,
-    namespace: Namespace = None,
-) -> None:
-    """Replace the key of the CA, in four updates of the stack, each with a preview.
-
-    Run it in the directory of the stack's program. It restarts no server; the last update restarts the clients, one at
-    a time. Other projects must get the output caCertificate after the first update, so do not use --yes if there are
-    any. If it is interrupted, run it again: it continues with the unfinished step. Commit the settings file afterwards.
-    """
-    _rotate(rotate_ca, Target(stack, _options(config_file), yes, component, namespace))
-
-
-@rotate.command()
-def certificates(
-    stack: Stack,
-    yes: Yes = False,
-    config_file: ConfigFile = None,
-    component: Component = None,
-    namespace: Namespace = None,
-) -> None:
-    """Replace the agents' certificates and their private keys, in one update of the stack, with a preview.
-
-    Run it in the directory of the stack's program. It restarts no pod. If it is interrupted, run it again. Commit the
-    settings file afterwards.
-    """
-    _rotate(rotate_certificates, Target(stack, _options(config_file), yes, component, namespace))
-
-
-class TokenSetting(StrEnum):
-    """TOKEN_SETTINGS as values of an option."""
-
-    MANAGEMENT = "managementKeys"
-    AGENTS = "agentKeys"
-    METRICS = "metricsKeys"
-    SERVICES = "serviceKeys"
-
-
-@rotate.command()
-def tokens(
-    stack: Stack,
-    only: Annotated[
-        list[TokenSetting] | None,
-        typer.Option(help="Replace only the tokens of this setting. Can be repeated.", show_default=False),
-    ] = None,
-    yes: Annotated[
-        bool, typer.Option("--yes", help="Do not ask before each update, nor wait until other projects are updated.")
-    ] = False,
-    config_file: ConfigFile = None,
-    component: Component = None,
-    namespace: Namespace = None,
-) -> None:
-    """Replace the ACL tokens, in two updates of the stack, each with a preview.
-
-    Run it in the directory of the stack's program. A new management token restarts the servers, and new agentKeys the
-    gateways, one pod at a time. Other projects must get the outputs managementToken, metricsToken, serviceTokens and
-    accessTokens after the first update, so do not use --yes if there are any. If it is interrupted, run it again: it
-    continues with the unfinished step. Commit the settings file afterwards.
-    """
-    settings = [setting.value for setting in only or TokenSetting]
-    rotation = partial(rotate_tokens, settings=settings)
-    _rotate(rotation, Target(stack, _options(config_file), yes, component, namespace))
-
-
-def _options(config_file: Path | None) -> list[str]:
-    return ["--config-file", str(config_file)] if config_file else []
-
-
-def _rotate(rotation: Callable[[Target, Server], str], target: Target) -> None:
-    with errors_presented():
-        if not target.yes:
-            require_terminal()
-        print(rotation(target, server_of(target.stack, target.cluster())))

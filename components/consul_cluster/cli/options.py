@@ -1,5 +1,6 @@
 """The arguments and options with which each command finds its cluster."""
 
+from pathlib import Path
 from typing import Annotated
 
 import typer
@@ -24,3 +25,12 @@ Namespace = Annotated[
         show_default=False,
     ),
 ]
+ConfigFile = Annotated[
+    Path | None,
+    typer.Option(help="The stack's settings file, if it is not beside the program.", metavar="FILE", exists=True),
+]
+
+
+def pulumi_options(config_file: Path | None) -> list[str]:
+    """Return the options with which `pulumi` reads this settings file."""
+    return ["--config-file", str(config_file)] if config_file else []

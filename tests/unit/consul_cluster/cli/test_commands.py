@@ -182,7 +182,7 @@ def test_an_error_of_pulumi_is_shown(programs: Programs, tmp_path: Path) -> None
 
 
 def test_a_rotation_ends_with_its_result(programs: Programs, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("consul_cluster.cli.commands.rotate_gossip", Mock(return_value="THE RESULT"))
+    monkeypatch.setattr("consul_cluster.cli.rotation.cli.rotate_gossip", Mock(return_value="THE RESULT"))
     assert programs.run("rotate", "gossip", "blue", "--yes") == (0, "THE RESULT\n")
 
 

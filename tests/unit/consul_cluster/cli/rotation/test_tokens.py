@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from consul_cluster.cli.commands import TokenSetting
+from consul_cluster.cli.rotation.cli import TokenSetting
 from consul_cluster.cli.rotation.tokens import rotate_tokens, token_steps
 from consul_cluster.cli.server import Server
 from consul_cluster.cli.terminal import OperationError
