@@ -93,6 +93,6 @@ def test_a_pod_that_works_fails_no_step(changes, text):
         ("mesh/scripts/join.sh", "the mesh sync has not created the node", "has no Service consul-mesh-pods"),
     ],
 )
-def test_a_message_of_the_sidecar_gets_its_own_remedy(script, message, remedy):
+def test_a_message_of_the_sidecar_gets_its_own_remedy(script: str, message: str, remedy: str) -> None:
     assert f'echo "{message}' in (Path(addons.__file__).parent / script).read_text()
     assert remedy in said(logins=[], log=message)
