@@ -41,7 +41,7 @@ def agent_container(pod: Mapping[str, Any]) -> dict[str, Any]:
     return next(container for container in containers if container["name"] == AGENT)
 
 
-def exports(variables: Mapping[str, str]) -> str:
+def export_lines(variables: Mapping[str, str]) -> str:
     """Return the lines with which a script sets these variables. Pure."""
     return "".join(f"export {name}={shlex.quote(value)}\n" for name, value in variables.items())
 

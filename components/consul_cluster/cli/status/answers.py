@@ -18,7 +18,7 @@ from consul_cluster.cli.explain.service_steps import service_problems
 from consul_cluster.cli.gateway_routes import refusal, routes_of
 from consul_cluster.cli.merged_names import merged_names, name_paths
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context, exports
+from consul_cluster.cli.server import CA_CERTIFICATES, Server, check_context, export_lines
 from consul_cluster.cli.status.last_update import update_problem
 from consul_cluster.cli.status.peer_states import Peerings
 from consul_cluster.cli.status.pod_problems import cannot_start, not_ready, refused_pod
@@ -316,7 +316,7 @@ def _token_problem(stack: str, cluster: RecordedCluster, server: Server, *, lead
 def _findings(server: Server, cluster: RecordedCluster, pods: Collection[str], part: str) -> list[str] | None:
     """Return what a part of the pre-flight check finds; None if it fails."""
     with suppress(OperationError):
-        return server.run(exports(_environment(cluster, pods)) + _PREFLIGHT, part).splitlines()
+        return server.run(export_lines(_environment(cluster, pods)) + _PREFLIGHT, part).splitlines()
     return None
 
 

@@ -12,7 +12,7 @@ from consul_cluster.addons.vault_ca.vault_access import check_environment, provi
 from consul_cluster.basics.identity import selector
 from consul_cluster.cli.explain.facts import ask_envoy
 from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.server import Server, exports
+from consul_cluster.cli.server import Server, export_lines
 from consul_cluster.cli.terminal import OperationError
 from consul_cluster.resources.kubernetes.scripts import read_program, with_library
 
@@ -49,7 +49,7 @@ def _problems(server: Server, cluster: RecordedCluster, pool: Executor) -> Itera
 def _failed_check(server: Server, cluster: RecordedCluster) -> str:
     """Return the first problem that check_vault.sh finds; or an empty string."""
     variables = check_environment(cluster.naming, cluster.vault_ca) | {"TIMEOUT": "0"}
-    said = server.run(exports(variables) + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
+    said = server.run(export_lines(variables) + _CHECK, read_program(SCRIPTS / "check_vault.sh"))
     return next((line for line in said.splitlines() if not line.endswith("after 0 s:")), "")
 
 
