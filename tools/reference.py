@@ -84,7 +84,7 @@ def refusals_table() -> str:
     """Return the Markdown table of docs/reference/refusals.md."""
     rows = [(row.change, row.reason, row.way) for row in (*REFUSALS, *LIVE_REFUSALS)]
     table = _table(("change", "why it is refused", "what to do"), rows)
-    return re.sub(r"docs/how-to/([\w/-]+)\.md", r"[\1](../how-to/\1.md)", table)
+    return re.sub(r"docs/how-to/([\w/-]+)\.md", _titled_link, table)
 
 
 def contract(outputs: Iterable[OutputSpec]) -> dict[str, dict[str, Any]]:
@@ -171,6 +171,11 @@ def main(arguments: list[str], root: Path = _ROOT) -> int:
             (root / path).write_text(rendered[path])
             print(f"{path} is written")
     return int(check and bool(stale))
+
+
+def _titled_link(page: re.Match[str]) -> str:
+    title = Path(__file__).parents[1].joinpath(page[0]).read_text().partition("\n")[0].removeprefix("# ")
+    return f"[{title}](../how-to/{page[1]}.md)"
 
 
 def _topic(entry: Entry) -> str:

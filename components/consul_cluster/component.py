@@ -40,7 +40,7 @@ class ConsulCluster(pulumi.ComponentResource, Outputs):
     def __init__(self, name: str, settings: Settings, opts: pulumi.ResourceOptions | None = None) -> None:
         """Declare the cluster; `name` is also the name of the servers' StatefulSet and Service.
 
-        Raises RunError, before anything is registered, if the cluster cannot have the name, a setting or a change.
+        Raises RunError if the cluster cannot have the name, a setting or a change.
         """
         add_ons = AddOns()
         with _spelled_like(settings):

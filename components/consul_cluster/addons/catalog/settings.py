@@ -48,7 +48,7 @@ ExternalServices = dict[ServiceName, Annotated[tuple[_Address, ...], only(bool, 
 
 
 class CatalogSettings(CoreSettings):
-    """The settings of the pods, Services and external services that get into the catalog."""
+    """The settings of the registration of pods and Services."""
 
     register_pods: Annotated[
         bool,

@@ -13,7 +13,7 @@ DEFAULT_SYNC_IMAGE = "python:3.14.8-slim"
 
 
 class SyncSettings(TeamRuleSettings):
-    """The setting that all syncs share."""
+    """The setting of the syncs."""
 
     sync_image: Annotated[
         Image,
