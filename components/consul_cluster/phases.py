@@ -48,7 +48,7 @@ from consul_cluster.resources.trust.authority import AgentCertificates, Authorit
 from consul_cluster.resources.trust.cert_manager import try_issuers
 from consul_cluster.resources.trust.keys import Keys, create_keys
 from consul_cluster.resources.volumes import Storage, create_storage
-from consul_cluster.state.record import USED_ADD_ONS, Accessors
+from consul_cluster.state.record import LOCAL_IMAGES, USED_ADD_ONS, Accessors
 from consul_cluster.update.hooks.context import Context
 from consul_cluster.update.hooks.table import with_hooks
 from consul_cluster.update.live.retention import retain_volumes
@@ -142,7 +142,8 @@ def guard(hooks: Context, steps: Steps) -> Credentials:
     accessors = declared_accessors(tokens, keys, plan.accessors)
     classes = read_storage_classes(name, update, opts)
     hooks.expansions = [storage_class.allow_volume_expansion for storage_class in classes]
-    recorded = {**update.record, **added.record, USED_ADD_ONS: [*added.used], **keys.fingerprints}
+    recorded = {**update.record, **added.record, **keys.fingerprints}
+    recorded |= {USED_ADD_ONS: [*added.used], LOCAL_IMAGES: plan.local_images}
     # The record waits for the read, because a hook that waited for a failed one would never end.
     steps.done(create_record(name, recorded, known_after(classes, accessors), with_hooks(hooks, "record", opts)))
     return Credentials(keys, tokens, accessors)

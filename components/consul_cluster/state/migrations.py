@@ -6,7 +6,7 @@
 | 2 | the mark, attempts, generations of keys, accessor IDs, and one hash of the servers' settings |
 | 3 | a hash for each of the servers' settings |
 | 6 | the names of the add-ons that the cluster has used |
-| 8 | the number of the format |
+| 8 | the number of the format, the keys of the configuration, and the local images |
 
 Formats 4, 5 and 7 have the record of their predecessors, and other resources. Numbers in the state are floats.
 """
@@ -24,6 +24,7 @@ from consul_cluster.settings.generations import generations
 from consul_cluster.state.record import (
     ACCESSORS,
     FINGERPRINTS,
+    LOCAL_IMAGES,
     MARK_SUFFIX,
     REVOKED_ACCESSORS,
     SECRET_KEYS,
@@ -75,6 +76,7 @@ def read_record(naming: Naming, state: State) -> Record:
         fingerprints={key: value for key, value in values.items() if key.partition("-")[0] in FINGERPRINTS},
         secret_keys=tuple(values.get(SECRET_KEYS, ())),
         configured_keys=values.get("configuredKeys", {}),
+        local_images=values.get(LOCAL_IMAGES, {}),
         server_settings=values.get(SERVER_SETTINGS, {}),
         attempt=attempt,
         # Format 1 did not count the servers, and protected the volumes of all nodes.

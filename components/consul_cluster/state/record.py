@@ -24,6 +24,7 @@ FIXED = {
 
 # Keys of the record that several modules write or compare. The fields of Record explain them.
 ACCESSORS = "accessors"
+LOCAL_IMAGES = "localImages"
 REVOKED_ACCESSORS = "revokedAccessors"
 SECRET_KEYS = "secretKeys"  # noqa: S105 - the name of a list of keys
 SERVER_SETTINGS = "serverSettings"
@@ -134,6 +135,8 @@ class Record:
     """The keys of the settings that are secrets."""
     configured_keys: Mapping[str, str] = field(default_factory=dict[str, str])
     """For each setting of a rotation, its key in the stack's configuration; empty if the program overrides it."""
+    local_images: Mapping[str, str] = field(default_factory=dict[str, str])
+    """The images of the local Kubernetes that have taken the place of defaults, by the setting's name."""
     server_settings: Mapping[str, str] = field(default_factory=dict[str, str])
     """A hash of each setting that servers know only from their start. It is empty up to format 2."""
     attempt: int = 0
@@ -172,7 +175,7 @@ class Record:
         return {key for key, declared in _server_settings(settings).items() if before[key] != declared}
 
     def following(self, settings: CoreSettings, attempt: int, servers: int, interruptions: int) -> dict[str, Any]:
-        """Return the next record as the state keeps it, except what resources/guard.py adds."""
+        """Return the next record as the state keeps it, except what the phase `guard` adds."""
         is_new = self.mark is None and settings.namespace not in self.namespaces
         origin = settings.origin
         rotated = KEY_SETTINGS if origin.config_name else ()

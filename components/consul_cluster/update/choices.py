@@ -55,12 +55,15 @@ def described_storage(chosen: CoreSettings) -> str:
     return f"The servers' volumes: {place}. The stack keeps this choice"
 
 
-def local_images(settings: CoreSettings, platform: Platform) -> dict[str, str]:
+def local_images(settings: CoreSettings, update: Update, platform: Platform) -> dict[str, str]:
     """Return the images that take the place of defaults on the local Kubernetes, by the setting's name.
 
     That Kubernetes cannot pull images, so its nodes have a label with the tag of each image that they have.
     """
-    nodes = platform.nodes if isinstance(platform.nodes, Sequence) else ()
+    if not isinstance(nodes := platform.nodes, Sequence):
+        # Without an answer, the defaults would look like an upgrade.
+        kept = update.last.local_images.items() if update.healthy else ()
+        return {name: image for name, image in kept if name not in settings.model_fields_set}
     images: dict[str, str] = {}
     for entry in settings.entries():
         if entry.setting.built_locally and entry.name not in settings.model_fields_set:

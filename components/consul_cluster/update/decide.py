@@ -85,6 +85,7 @@ def propose(declared: CoreSettings, facts: Facts) -> Plan:
         # The servers and tokens of an earlier attempt do not last.
         last_outputs={} if update.starts_over else last_outputs(facts.state, naming.name),
         accessors=known_accessors(naming, update.last.accessors, facts.objects),
+        local_images=facts.local_images,
         moves=moves,
         interrupted=facts.interrupted,
         reapplied=reapplied(facts.state),

@@ -90,7 +90,7 @@ def _observe(
     lock = Question("permission for the lock", lock_obstacle, (naming,)) if needs_lock else None
     answers = _ask(dict.fromkeys(filter(None, (*platform, own, lock, *of_add_ons))), opts, known)
     offered = Platform(*(question and answers[question] for question in platform))
-    if images := local_images(settings, offered):
+    if images := local_images(settings, update, offered):
         # Some questions depend on the images.
         facts = _observe(name, settings.model_copy(update=images), state, opts, contribute, answers)
         return replace(facts, local_images=images)

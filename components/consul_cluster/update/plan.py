@@ -74,6 +74,7 @@ class Plan:
     last_outputs: Mapping[str, Any]
     accessors: Accessors
     """What the state and Kubernetes know of the tokens of earlier updates."""
+    local_images: Mapping[str, str]
     moves: Sequence[Move]
     interrupted: Mapping[str, Object]
     """The live objects of the workloads that an interrupted update has changed, by URN."""

@@ -9,14 +9,16 @@ import pytest
 from consul_cluster.addons.mesh.running_envoys import pods_with_old_envoy
 from consul_cluster.all_settings import Settings
 from consul_cluster.basics.consul_versions import unmaintained_warning
+from consul_cluster.basics.kubectl import KubectlError
 from consul_cluster.basics.naming import Naming
 from consul_cluster.resources.consul.outside_agents import outside_config
 from consul_cluster.resources.kubernetes.platform import Node, Platform
 from consul_cluster.settings import SettingsError
+from consul_cluster.state.update import Update
 from consul_cluster.update.choices import local_images
 from consul_cluster.update.decide import decide
 from tests.support.add_ons import added, config_problems, configs_of
-from tests.support.graph import development
+from tests.support.graph import development, record_of
 from tests.support.plans import facts_of, healthy_state, observed_plan
 
 NAMING = Naming("consul", "consul")
@@ -182,4 +184,11 @@ LOCAL = Node("a", {"image.consul-cluster/consul": "1.22.7", "image.consul-cluste
     ],
 )
 def test_only_a_default_image_follows_the_local_kubernetes(nodes, given, expected):
-    assert local_images(development(**given), Platform(nodes)) == expected
+    assert local_images(development(**given), Update(), Platform(nodes)) == expected
+
+
+def test_a_preview_without_the_local_kubernetes_keeps_its_images():
+    local, unread = {"image": consul("1.22.7")}, Platform(KubectlError("no context"))
+    update = Update(record_of({"localImages": local}))
+    assert local_images(development(), update, unread) == local
+    assert local_images(development(image=consul("2.1.1")), update, unread) == {}
