@@ -116,8 +116,8 @@ def _options(plan: Plan, opts: pulumi.ResourceOptions) -> pulumi.ResourceOptions
 
 def _declare(plan: Plan, add_ons: AddOns, failure: Failure, steps: Steps) -> Parts:
     """Declare the resources, phase by phase. Return what the outputs need."""
-    hooks = Context(plan, steps.next())
-    base = phases.lay_foundation(hooks, phases.guard(hooks, steps), steps)
+    context = Context(plan, steps.next())
+    base = phases.lay_foundation(context, phases.record(context, steps), steps)
     checked = phases.check_servers(base, add_ons.create_checks(base, steps.next()), failure, steps)
     prepared = phases.prepare(base, checked, partial(add_ons.prepare, base, failure), steps)
     agents = phases.run_agents(base, checked, prepared, steps)

@@ -26,7 +26,6 @@ from consul_cluster.resources.agents.token_secrets import Acl, create_acl, decla
 from consul_cluster.resources.consul.acl_tokens import Token, all_tokens
 from consul_cluster.resources.contribution import Contribution, workload_names
 from consul_cluster.resources.disruption_budgets import create_disruption_budgets
-from consul_cluster.resources.guard import create_record, mark_healthy, read_storage_classes
 from consul_cluster.resources.jobs.acl_job import create_acl_job
 from consul_cluster.resources.jobs.evidence import Evidence, gather_evidence, has_host, has_hostname, has_succeeded
 from consul_cluster.resources.jobs.health_check import Expected, create_health_check, expect
@@ -44,6 +43,7 @@ from consul_cluster.resources.network.ui_ingress import create_ui_ingress
 from consul_cluster.resources.network.ui_route import create_gke_health_check, create_ui_route
 from consul_cluster.resources.priority_class import create_priority_class
 from consul_cluster.resources.service_accounts import create_service_accounts
+from consul_cluster.resources.stashes import create_record, mark_healthy, read_storage_classes
 from consul_cluster.resources.trust.authority import AgentCertificates, Authority
 from consul_cluster.resources.trust.cert_manager import try_issuers
 from consul_cluster.resources.trust.keys import Keys, create_keys
@@ -78,7 +78,7 @@ class Foundation:
     services: Services
     files: AgentFiles
     acl: Acl | None
-    hooks: Context
+    context: Context
     opts: pulumi.ResourceOptions
 
 
@@ -133,33 +133,33 @@ class HealthyCore:
     opts: pulumi.ResourceOptions
 
 
-def guard(hooks: Context, steps: Steps) -> Credentials:
+def record(context: Context, steps: Steps) -> Credentials:
     """Create the keys, and the record, which needs their fingerprints. Everything else waits for it."""
-    plan, opts = hooks.plan, steps.next()
+    plan, opts = context.plan, steps.next()
     name, settings, update, added = plan.naming.name, plan.settings, plan.update, plan.added
-    keys = create_keys(name, settings, plan.given_cas, update, with_hooks(hooks, "key", opts))
+    keys = create_keys(name, settings, plan.given_cas, update, with_hooks(context, "key", opts))
     tokens = all_tokens(plan.naming, settings, added.tokens, plan.accessors.revoked)
     accessors = declared_accessors(tokens, keys, plan.accessors)
     classes = read_storage_classes(name, update, opts)
-    hooks.expansions = [storage_class.allow_volume_expansion for storage_class in classes]
+    context.expansions = [storage_class.allow_volume_expansion for storage_class in classes]
     recorded = {**update.record, **added.record, **keys.fingerprints}
     recorded |= {USED_ADD_ONS: [*added.used], LOCAL_IMAGES: plan.local_images}
     # The record waits for the read, because a hook that waited for a failed one would never end.
-    steps.done(create_record(name, recorded, known_after(classes, accessors), with_hooks(hooks, "record", opts)))
+    steps.done(create_record(name, recorded, known_after(classes, accessors), with_hooks(context, "record", opts)))
     return Credentials(keys, tokens, accessors)
 
 
-def lay_foundation(hooks: Context, credentials: Credentials, steps: Steps) -> Foundation:
+def lay_foundation(context: Context, credentials: Credentials, steps: Steps) -> Foundation:
     """Create the namespace, and what pods need in it: certificates, volumes, files, accounts and connections."""
-    plan, keys, opts = hooks.plan, credentials.keys, steps.next()
+    plan, keys, opts = context.plan, credentials.keys, steps.next()
     settings, added, given = plan.settings, plan.added, plan.given_cas
-    unchecked = Cluster(plan.naming, settings, plan.update, _namespace(hooks, opts))
-    secrets = create_certificate_secrets(unchecked, with_hooks(hooks, "secret", opts))
+    unchecked = Cluster(plan.naming, settings, plan.update, _namespace(context, opts))
+    secrets = create_certificate_secrets(unchecked, with_hooks(context, "secret", opts))
     cluster = create_priority_class(refuse_unknown(unchecked, secrets), opts)
     authority = Authority(plan.naming.name, settings, keys.ca, given, try_issuers(cluster, given, opts), opts)
     certificates = authority.sign_for_agents(cluster.naming, opts)
     storage = create_storage(cluster, opts)
-    hooks.volumes = storage.volumes[: settings.server_replicas]
+    context.volumes = storage.volumes[: settings.server_replicas]
     services = create_services(cluster, added, opts)
     files = create_agent_files(cluster, added, secrets, opts)
     acl = create_acl(cluster, credentials.tokens, keys, credentials.accessors, added.acl_steps, opts)
@@ -172,14 +172,14 @@ def lay_foundation(hooks: Context, credentials: Credentials, steps: Steps) -> Fo
         *create_network_policies(cluster, added, opts),
         *fill_secrets(cluster, files, authority, certificates, keys, opts),
     )
-    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, hooks, opts)
+    return Foundation(cluster, added, keys, authority, certificates, storage, services, files, acl, context, opts)
 
 
-def _namespace(hooks: Context, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
-    naming, update = hooks.plan.naming, hooks.plan.update
-    if not hooks.plan.settings.create_namespace:
+def _namespace(context: Context, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
+    naming, update = context.plan.naming, context.plan.update
+    if not context.plan.settings.create_namespace:
         return pulumi.Output.from_input(naming.namespace)
-    return checked_name(create_namespace(naming, update, with_hooks(hooks, "namespace", opts)), naming, update)
+    return checked_name(create_namespace(naming, update, with_hooks(context, "namespace", opts)), naming, update)
 
 
 def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, steps: Steps) -> Checked:
@@ -188,9 +188,9 @@ def check_servers(base: Foundation, others: Sequence[Job], failure: Failure, ste
     A pre-flight check that passed in a failed update would not run again, so the next could not restart servers.
     """
     steps.done(*others)
-    cluster, opts = base.cluster, with_hooks(base.hooks, "preflight", steps.next())
+    cluster, opts = base.cluster, with_hooks(base.context, "preflight", steps.next())
     revised = revision(agent_specs(cluster, base.files, base.storage, base.acl, base.added).servers)
-    preflight = base.hooks.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, opts)
+    preflight = base.context.preflight = create_preflight(cluster, base.files, base.keys, base.acl, revised, opts)
     steps.done(preflight.job)
     return Checked(preflight.job, failure, steps.next())
 
@@ -208,21 +208,23 @@ def prepare(
     saved = others(steps.next())
     start_files = create_start_files(cluster, base.services, base.keys, base.added.agent_hooks, checked.opts)
     steps.done(*start_files, *base.storage.volumes, *base.storage.claims, *saved)
-    guarded = with_hooks(base.hooks, "config", base.opts)
+    guarded = with_hooks(base.context, "config", base.opts)
     return Prepared(acl_jobs, create_agent_config(cluster, base.files, [checked.job, *acl_jobs, *saved], guarded))
 
 
 def run_agents(base: Foundation, checked: Checked, prepared: Prepared, steps: Steps) -> Agents:
     """Start or update the servers, and then the clients. These wait in their pods for tokens that do not exist yet."""
-    cluster, hooks, files = base.cluster, base.hooks, prepared.files
+    cluster, context, files = base.cluster, base.context, prepared.files
     specs = agent_specs(cluster, files, base.storage, base.acl, base.added)
     revised, watched = revision(specs.servers, specs.clients), checked.failure.watched
     expected = expect(cluster, base.certificates, base.keys, base.acl, checked.job, revised, steps.next())
-    servers = create_servers(cluster, specs.servers, watched(with_hooks(hooks, "servers", steps.next(expected.start))))
+    servers = create_servers(
+        cluster, specs.servers, watched(with_hooks(context, "servers", steps.next(expected.start)))
+    )
     steps.done(servers)
     dns = create_dns_service(cluster, base.opts if cluster.update.lost_dns else steps.next())
     acl_jobs = prepared.acl_jobs or _run_acl_job(base, files, checked, after=[servers])
-    clients = create_clients(cluster, specs.clients, watched(with_hooks(hooks, "clients", steps.beside(*acl_jobs))))
+    clients = create_clients(cluster, specs.clients, watched(with_hooks(context, "clients", steps.beside(*acl_jobs))))
     steps.done(*acl_jobs, clients)
     evidence = gather_evidence(specs, servers, clients, files.config, base.acl, acl_jobs)
     return Agents(servers, dns, files, expected, acl_jobs, evidence)
@@ -238,8 +240,8 @@ def check_health(base: Foundation, agents: Agents, steps: Steps) -> pulumi.Stash
     cluster, settings, files = base.cluster, base.cluster.settings, agents.files
     job = create_health_check(cluster, files, base.acl, agents.expected, steps.next())
     opts = protected(steps.next(job), when=cluster.update.protects_keys)
-    base.hooks.confirmations = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
-    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, with_hooks(base.hooks, "mark", opts))
+    base.context.confirmations = [has_succeeded(job, agents.expected.environment), agents.evidence.servers_spec]
+    healthy = mark_healthy(cluster.naming.name, settings, cluster.update, with_hooks(base.context, "mark", opts))
     steps.done(healthy)
     # In this order: with the ConfigMap but without the mark, the next update may start over, and the new servers
     # would wait for a leader.

@@ -7,7 +7,7 @@ certificates are not secret in the state, and its secrets stay encrypted.
 import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, cast
 
 from consul_cluster.addons.gateways.names import MESH_GATEWAY, TERMINATING_GATEWAY, gateway_name
 from consul_cluster.addons.vault_ca.settings import VaultCa
@@ -24,6 +24,9 @@ from consul_cluster.state.stack_state import STASH_TYPE
 INPUTS = "__inputs"
 IGNORED = "__ignoreChanges"
 """The keys under which a recorded object has its declaration, and the paths that Pulumi leaves to others."""
+
+# The key of an encrypted value in the state.
+SECRET = "ciphertext"  # noqa: S105 - a key
 
 # The CAs that the program makes are the only resources of this type in a ConsulCluster.
 _CA_TYPE = "tls:index/selfSignedCert:SelfSignedCert"
@@ -115,7 +118,7 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
             naming = Naming(_name(urn), settings["namespace"])
             children = [child for child in resources if child.get("parent") == urn]
             stashes = _by_name(children, STASH_TYPE).values()
-            record = read_record(naming, {stash["urn"]: stash["outputs"] for stash in stashes})
+            record = read_record(naming, {stash["urn"]: _public(stash) for stash in stashes})
             if record.later_format:
                 raise OperationError(record.later_format)
             certificates = {name: ca["outputs"]["certPem"] for name, ca in _by_name(children, _CA_TYPE).items()}
@@ -135,6 +138,14 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[RecordedCluster]:
 
 def _by_name(resources: Sequence[Mapping[str, Any]], type_: str) -> dict[str, Mapping[str, Any]]:
     return {_name(resource["urn"]): resource for resource in resources if resource["type"] == type_}
+
+
+def _public(stash: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the outputs of a Stash without the entries that have an encrypted value, which are then unknown."""
+    stored = stash["outputs"]["input"]
+    if not isinstance(stored, dict):
+        return {"input": stored}
+    return {"input": {key: value for key, value in cast("dict[str, Any]", stored).items() if SECRET not in str(value)}}
 
 
 def _is_lasting(resource: Mapping[str, Any]) -> bool:

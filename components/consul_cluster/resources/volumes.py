@@ -64,7 +64,7 @@ def create_storage(cluster: Cluster, opts: pulumi.ResourceOptions) -> Storage:
     # A StatefulSet takes claims that exist, and creates those that do not. It would not enlarge them, nor delete them
     # before the volumes. These are as it creates them, without the volume's name: with the name, an update would
     # replace a claim that the StatefulSet has created again. Do not wait for a claim to bind: it may wait for the
-    # server's pod, and the guard of the servers says why one cannot bind to its volume.
+    # server's pod, and a hook of the servers says why one cannot bind to its volume.
     claims = [
         PersistentVolumeClaim(
             naming.volume_resource(ordinal),

@@ -138,7 +138,7 @@ class CoreSettings(
         return [*map(self._explained, self._of_all_topics("_unfit_for_new_cluster")), *self.doubtful()]
 
     def check_new_cluster(self) -> None:
-        """Raise SettingsError if there is such a value."""
+        """Raise SettingsError if there is a value that only a running cluster may keep."""
         if problems := self.unfit_for_new_cluster():
             raise SettingsError(problems)
 

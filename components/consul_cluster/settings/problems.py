@@ -76,7 +76,7 @@ class Problem(NamedTuple):
         return f"cannot be used{reason}{correction}{allowed}"
 
 
-class Refusal(ValueError):  # noqa: N818 - as in changes.refusals
+class Refusal(ValueError):  # noqa: N818 - it reads like the messages
     """Why a validator does not accept a value; the arguments are those of a Problem."""
 
     def __init__(

@@ -24,6 +24,7 @@ from consul_cluster.settings.generations import generations
 from consul_cluster.state.record import (
     ACCESSORS,
     FINGERPRINTS,
+    FORMAT,
     LOCAL_IMAGES,
     MARK_SUFFIX,
     REVOKED_ACCESSORS,
@@ -55,6 +56,9 @@ def read_record(naming: Naming, state: State) -> Record:
         return Record()
     urn, outputs = stashes.popitem()
     stored, marked = outputs["input"], state.get(f"{urn}{MARK_SUFFIX}")
+    if (number := int(stored.get("format", 0))) > FORMAT:
+        # Its keys may have other meanings.
+        return Record(format=number)
     # Format 1 always created its namespace.
     values: dict[str, Any] = {"createNamespace": True, **stored}
     attempt, acl_enabled = int(values.get("attempt", 0)), bool(values.get("aclEnabled"))
@@ -63,7 +67,7 @@ def read_record(naming: Naming, state: State) -> Record:
         values=values,
         # Format 1 has no mark. It refused changes from the first update on, as if the cluster was healthy.
         mark=_read_mark(marked and marked["input"], acl_enabled=acl_enabled) if marked or not attempt else None,
-        format=int(values.get("format", 0)),
+        format=number,
         namespace=values.get("namespace", ""),
         created_namespace=values["createNamespace"],
         acl_enabled=acl_enabled,

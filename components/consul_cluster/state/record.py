@@ -175,7 +175,7 @@ class Record:
         return {key for key, declared in _server_settings(settings).items() if before[key] != declared}
 
     def following(self, settings: CoreSettings, attempt: int, servers: int, interruptions: int) -> dict[str, Any]:
-        """Return the next record as the state keeps it, except what the phase `guard` adds."""
+        """Return the next record as the state keeps it, except what the phase `record` adds."""
         is_new = self.mark is None and settings.namespace not in self.namespaces
         origin = settings.origin
         rotated = KEY_SETTINGS if origin.config_name else ()

@@ -1,4 +1,4 @@
-"""Choose what the settings leave to Kubernetes: the volumes, the images, and the Ingress. Pure."""
+"""Choose what the settings leave open: the volumes, the images, and the Ingress. Pure."""
 
 from collections.abc import Sequence
 from itertools import cycle, islice

@@ -34,7 +34,7 @@ PRECONDITIONS: Sequence[Rule] = (
     declaration.provider,
     declaration.needed_settings,
 )
-"""If one of these finds anything, the facts are not those of this cluster, and the other rules would mislead."""
+"""If one of these finds anything, the other rules would judge wrong input, so they do not run."""
 
 RULES: Sequence[Rule] = (
     declaration.new_cluster,
@@ -66,7 +66,7 @@ def propose(declared: CoreSettings, facts: Facts) -> Plan:
     naming, offered = facts.naming, facts.platform
     settings = without_local_ingress(with_storage(declared, facts.update, offered), offered)
     moves = moved_agents(naming, facts.objects)
-    # That of the facts only says what to ask. The record also has the answers: the volumes, and moved agents.
+    # Compute the update again, now with the chosen volumes and the moved agents.
     update = update_of(
         naming.name,
         settings,

@@ -157,7 +157,7 @@ def _objects(naming: Naming, kubectl: Kubectl) -> Sequence[Object]:
     objects = kubectl.objects(naming.namespace, kinds, selector({INSTANCE_LABEL: naming.name}))
     if servers := by_name(objects, "StatefulSet").get(naming.name):
         objects += read_members(kubectl, servers)
-    # A user of one namespace may not read volumes. If the servers restart, their guard says so.
+    # A user of one namespace may not read volumes. If the servers restart, their hook says so.
     volumes = answer(read_volumes, kubectl, objects)
     return objects if isinstance(volumes, KubectlError) else [*objects, *volumes]
 

@@ -64,7 +64,7 @@ class Facts:
 
 @dataclass(frozen=True)
 class Plan:
-    """What an update declares. `settings` are the declared ones, with the choices of choices.py."""
+    """What an update declares. `settings` include the chosen volumes, and lack an Ingress that cannot work."""
 
     naming: Naming
     settings: CoreSettings

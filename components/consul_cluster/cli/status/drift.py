@@ -14,14 +14,11 @@ from typing import Any
 
 from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.basics.kubectl import Object
-from consul_cluster.cli.recorded_clusters import IGNORED, INPUTS
+from consul_cluster.cli.recorded_clusters import IGNORED, INPUTS, SECRET
 from consul_cluster.resources.kubernetes.annotations import PATCH_FORCE
 
 _PULUMI = "pulumi-kubernetes"
 _NAMED_FIELDS = 3
-
-# The key of an encrypted value in the state.
-SECRET = "ciphertext"  # noqa: S105 - a key
 
 # Kubernetes completes this field when it binds the volume.
 _BOUND = "spec.claimRef"

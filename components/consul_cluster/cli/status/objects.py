@@ -8,8 +8,8 @@ from functools import partial
 
 from consul_cluster.addons.references import add_on_references
 from consul_cluster.basics.kubectl import Kubectl, KubectlError, Object, answer, not_checked
-from consul_cluster.cli.recorded_clusters import RecordedCluster
-from consul_cluster.cli.status.drift import SECRET, drift
+from consul_cluster.cli.recorded_clusters import SECRET, RecordedCluster
+from consul_cluster.cli.status.drift import drift
 from consul_cluster.resources.kubernetes.pod_state import paused_rollout
 from consul_cluster.resources.kubernetes.references import SUBJECT, Reference, by_place, core_references, read_missing
 from consul_cluster.update.live.findings import by_name, described_moves, moved_agents, service_addresses

@@ -97,9 +97,10 @@ def given_cas(certificates: Mapping[str, str], generations: Iterable[int]) -> di
 
 def readable_cas(settings: CoreSettings) -> dict[int, GivenCa]:
     """Return the given CAs in `ca_keys`; none if one cannot be read, which `unusable_cas` reports."""
+    given = {generation: settings.ca_certificates.get(str(generation)) for generation in settings.ca_keys}
     try:
-        return given_cas(settings.ca_certificates, settings.ca_keys)
-    except ValueError:
+        return {generation: GivenCa(_loaded(pem)) for generation, pem in given.items() if pem is not None}
+    except _UnusableError:
         return {}
 
 

@@ -40,7 +40,7 @@ class CaKey:
 
 @dataclass(frozen=True)
 class Keys:
-    """The keys and seeds. A new value of one would break the cluster's trust, so the guard refuses it.
+    """The keys and seeds. A new value of one would break the cluster's trust, so a hook refuses it.
 
     `ca` has a CA's key for each generation in the setting `caKeys`, in that order. `gossip` has a gossip key, 32 bytes
     in base64, for each generation in the setting `gossipKeys`, in that order. `acl` has a seed, from which ACL tokens

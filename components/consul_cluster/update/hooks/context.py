@@ -23,7 +23,7 @@ class Context:
     volumes: Sequence[PersistentVolume] = ()
     """The volumes of the declared servers."""
     preflight: Preflight = field(init=False, repr=False)
-    confirmations: Sequence[pulumi.Output[bool]] = ()
+    confirmations: Sequence[pulumi.Output[bool]] = field(init=False, repr=False)
     """Whether the health check and the servers are part of this update."""
 
     checked: bool = False

@@ -34,7 +34,7 @@ _REPAIR_SECONDS = 60
 
 
 async def begin_check(context: Context, _args: pulumi.ResourceHookArgs) -> None:
-    """Note that the check runs. It could not pass while agents advertise wrong addresses."""
+    """Note that the check runs, report stuck servers to it, and first correct the agents' addresses."""
     context.checked = True
     if pulumi.runtime.is_dry_run():
         return
@@ -144,7 +144,7 @@ async def _refuse_obstacles(context: Context, new: Object, live: Object) -> None
 
 async def unblock(context: Context, args: pulumi.ResourceHookArgs) -> None:
     """Delete the pods that would keep the rolling update from starting."""
-    # Never true for a DaemonSet, which replaces such pods by itcontext.
+    # Never true for a DaemonSet, which replaces such pods by itself.
     interrupted = context.plan.interrupted.get(args.urn)
     old, new, live = [await _object(each) for each in (args.old_inputs, args.new_inputs, args.old_outputs)]
     if may_be_stuck((interrupted or live)["status"]):

@@ -12,7 +12,7 @@ from typing import Any, Literal, NamedTuple
 import pulumi
 
 from consul_cluster.engine.hooks import hooked, resource_hook
-from consul_cluster.update.hooks import guard, namespace, servers
+from consul_cluster.update.hooks import namespace, record, servers
 from consul_cluster.update.hooks.context import Context
 
 Target = Literal["key", "record", "namespace", "secret", "preflight", "config", "servers", "clients", "mark"]
@@ -28,8 +28,8 @@ class Hook(NamedTuple):
 
 
 HOOKS = (
-    Hook("key", "before_create", guard.refuse_new_key),
-    Hook("record", "before_update", guard.compare_records),
+    Hook("key", "before_create", record.refuse_new_key),
+    Hook("record", "before_update", record.compare_records),
     Hook("namespace", "before_create", namespace.refuse_new_namespace),
     Hook("secret", "before_create", namespace.refuse_replaced_provider),
     Hook("preflight", "before_create", servers.begin_check),
@@ -42,9 +42,9 @@ HOOKS = (
     Hook("servers", "before_update", servers.unblock, previews=False),
     Hook("clients", "before_update", servers.refuse_deleted),
     Hook("clients", "before_update", servers.unblock, previews=False),
-    Hook("mark", "before_create", guard.require_health_check, previews=False),
-    Hook("mark", "before_update", guard.require_health_check, previews=False),
-    Hook("mark", "after_create", guard.report_health, previews=False),
+    Hook("mark", "before_create", record.require_health_check, previews=False),
+    Hook("mark", "before_update", record.require_health_check, previews=False),
+    Hook("mark", "after_create", record.report_health, previews=False),
 )
 """In the order of an update. The hooks of one event run in this order."""
 
@@ -55,7 +55,7 @@ def with_hooks(context: Context, target: Target, opts: pulumi.ResourceOptions) -
     for hook in HOOKS:
         if hook.target == target:
             # Pulumi's errors have this name.
-            name = f"{context.plan.naming.name}-{hook.function.__name__.replace('_', '-')}"
+            name = f"{context.plan.naming.name}-{target}-{hook.event}-{hook.function.__name__}".replace("_", "-")
             function = update_wrapper(partial(hook.function, context), hook.function)
             by_event[hook.event].append(resource_hook(name, function, previews=hook.previews))
     return hooked(opts, pulumi.ResourceHookBinding(**by_event))

@@ -62,7 +62,7 @@ class Comparison:
         return f"{PROJECT}:{key} cannot change from {before} to {after}"
 
 
-class Found(NamedTuple):
+class Refused(NamedTuple):
     """A change that is refused. `reason` and `way` are more exact than those of the refusal, or empty."""
 
     change: str
@@ -70,7 +70,7 @@ class Found(NamedTuple):
     way: str = ""
 
 
-def _nothing(_compared: Comparison) -> Iterator[Found]:
+def _nothing(_compared: Comparison) -> Iterator[Refused]:
     return iter(())
 
 
@@ -83,7 +83,7 @@ class Refusal(NamedTuple):
     change: str
     reason: str
     way: str
-    find: Callable[[Comparison], Iterator[Found]] = _nothing
+    find: Callable[[Comparison], Iterator[Refused]] = _nothing
 
 
 def refusals(before: Mapping[str, Any], after: Mapping[str, Any], running: Running = Running()) -> Iterator[str]:
@@ -97,9 +97,9 @@ def refusals(before: Mapping[str, Any], after: Mapping[str, Any], running: Runni
             yield f"{found.change}: {found.reason or refusal.reason}. {found.way or refusal.way}"
 
 
-def _fixed(keys: list[str], compared: Comparison) -> Iterator[Found]:
+def _fixed(keys: list[str], compared: Comparison) -> Iterator[Refused]:
     for key in filter(compared.changed, keys):
-        yield Found(compared.cannot_change(key, compared.before[key], compared.after[key]), way=_NEW_CLUSTER)
+        yield Refused(compared.cannot_change(key, compared.before[key], compared.after[key]), way=_NEW_CLUSTER)
 
 
 def _fixed_settings() -> Iterator[Refusal]:
@@ -117,7 +117,7 @@ def _fixed_settings() -> Iterator[Refusal]:
         )
 
 
-def _lost_quorum(compared: Comparison, *, restarts: bool) -> Iterator[Found]:
+def _lost_quorum(compared: Comparison, *, restarts: bool) -> Iterator[Refused]:
     """Yield the change if more servers go than may be lost; with `restarts`, only if one goes because it restarts."""
     if not compared.changed("serverReplicas"):
         return
@@ -134,49 +134,49 @@ def _lost_quorum(compared: Comparison, *, restarts: bool) -> Iterator[Found]:
         fewest = majority(before)
         step = fewest + 1 - fewest % 2
         way = f"Go to {step} first" if step < before else _NEW_CLUSTER
-    yield Found(compared.cannot_change("serverReplicas", before, after), reason, way)
+    yield Refused(compared.cannot_change("serverReplicas", before, after), reason, way)
 
 
-def _moved_volumes(compared: Comparison) -> Iterator[Found]:
+def _moved_volumes(compared: Comparison) -> Iterator[Refused]:
     before: list[str] = compared.before.get("storageNodes", [])
     after: list[str] = compared.after.get("storageNodes", [])
     # Without both settings, the volumes are those of the default StorageClass.
     if after and compared.before.get("storageNodes") == [] and compared.before.get("storageClass") == "":
-        yield Found(compared.cannot_change("storageNodes", before, after), way=_NEW_CLUSTER)
+        yield Refused(compared.cannot_change("storageNodes", before, after), way=_NEW_CLUSTER)
     # The volumes of further nodes have never held a server's data.
     used = before[: int(compared.before.get("serversSoFar", len(before)))]
     # The volume of a removed server may go. It cannot move, because its claim would keep it from being deleted.
     for ordinal, (old, new) in enumerate(zip(used, after, strict=False)):
         if old != new:
-            yield Found(
+            yield Refused(
                 f"{compared.cannot_change('storageNodes', old, new)} at position {ordinal + 1}",
                 f"the volume of server {ordinal} would be deleted, and the server would start without its data",
             )
 
 
-def _moved_servers(compared: Comparison) -> Iterator[Found]:
+def _moved_servers(compared: Comparison) -> Iterator[Refused]:
     addresses: list[str] = compared.after.get("serverAddresses", [])
     declared = dict(enumerate(addresses))
     for server, old in compared.running.load_balanced.items():
         new = declared.get(int(server.rpartition("-")[2]), old)
         if old != new:
-            yield Found(compared.cannot_change("serverAddresses", old, new))
+            yield Refused(compared.cannot_change("serverAddresses", old, new))
 
 
-def _resized(compared: Comparison, *, on_nodes: bool) -> Iterator[Found]:
+def _resized(compared: Comparison, *, on_nodes: bool) -> Iterator[Refused]:
     refused = compared.before.get("storageNodes") if on_nodes else compared.running.fixed_volumes
     if refused and compared.changed("storageSize"):
         sizes = compared.before["storageSize"], compared.after["storageSize"]
-        yield Found(compared.cannot_change("storageSize", *sizes))
+        yield Refused(compared.cannot_change("storageSize", *sizes))
 
 
-def _value(key: str, old: Any, new: Any, compared: Comparison) -> Iterator[Found]:
+def _value(key: str, old: Any, new: Any, compared: Comparison) -> Iterator[Refused]:
     """Yield the change of a setting from one value to another."""
     if compared.before.get(key) == old and compared.after.get(key) == new:
-        yield Found(compared.cannot_change(key, old, new))
+        yield Refused(compared.cannot_change(key, old, new))
 
 
-def _skipped_step(setting: str, compared: Comparison) -> Iterator[Found]:
+def _skipped_step(setting: str, compared: Comparison) -> Iterator[Refused]:
     """Yield the change if the agents cannot go from the old keys to the new ones in one update."""
     if not compared.changed(setting):
         return
@@ -185,19 +185,19 @@ def _skipped_step(setting: str, compared: Comparison) -> Iterator[Found]:
     if new not in before or old not in after:
         between = [old, new] if new not in before else [new, old]
         way = f"Set it to {between} first, run pulumi up, and then take the next step; or back to {before}"
-        yield Found(compared.cannot_change(setting, before, after), way=way)
+        yield Refused(compared.cannot_change(setting, before, after), way=way)
 
 
-def _other_signer(compared: Comparison) -> Iterator[Found]:
+def _other_signer(compared: Comparison) -> Iterator[Refused]:
     if not compared.changed("caIssuers"):
         return
     before, after = compared.numbers(CA_KEYS)
     for generation in sorted({*compared.before["caIssuers"]} ^ {*compared.after["caIssuers"]}):
         if int(generation) in before and int(generation) in after:
-            yield Found(f'{PROJECT}:caIssuers["{generation}"] cannot be added or removed')
+            yield Refused(f'{PROJECT}:caIssuers["{generation}"] cannot be added or removed')
 
 
-def _ended_tokens(compared: Comparison) -> Iterator[Found]:
+def _ended_tokens(compared: Comparison) -> Iterator[Refused]:
     for setting in filter(compared.changed, TOKEN_SETTINGS):
         before, after = compared.numbers(setting)
         if before[0] not in after:
@@ -205,27 +205,27 @@ def _ended_tokens(compared: Comparison) -> Iterator[Found]:
                 f"Set it to {[after[0], before[0]]} first, run pulumi up, and update the programs that use the tokens; "
                 f"or back to {before}"
             )
-            yield Found(compared.cannot_change(setting, before, after), way=way)
+            yield Refused(compared.cannot_change(setting, before, after), way=way)
 
 
-def _degraded_rotation(compared: Comparison) -> Iterator[Found]:
+def _degraded_rotation(compared: Comparison) -> Iterator[Refused]:
     for setting in filter(compared.changed, TOKEN_SETTINGS if compared.running.fixed_tokens else ()):
         before, after = compared.numbers(setting)
         if before[0] != after[0]:
-            yield Found(
+            yield Refused(
                 f"{compared.cannot_change(setting, before, after)} while allowDegraded is true",
                 way="Set allowDegraded to false; or put the number of the tokens in use first: "
                 f"{[before[0], after[0]]}",
             )
 
 
-def _older_password(compared: Comparison) -> Iterator[Found]:
+def _older_password(compared: Comparison) -> Iterator[Refused]:
     before, after = int(compared.before.get("snapshotKey", 1)), compared.after.get("snapshotKey", 99)
     if before > after:
-        yield Found(compared.cannot_change("snapshotKey", before, after))
+        yield Refused(compared.cannot_change("snapshotKey", before, after))
 
 
-def _version(compared: Comparison, *, older: bool) -> Iterator[Found]:
+def _version(compared: Comparison, *, older: bool) -> Iterator[Refused]:
     """Yield the change of the image if its tag has an older version; or else, if it skips versions."""
     running, declared = compared.running.image, compared.after.get("image", "")
     before, after = tag_version(running), tag_version(declared)
@@ -235,14 +235,14 @@ def _version(compared: Comparison, *, older: bool) -> Iterator[Found]:
     known = min(len(before), len(after))
     is_older = after[:known] < before[:known]
     if is_older if older else not is_older and before < oldest_source(after):
-        yield Found(compared.cannot_change("image", running, declared))
+        yield Refused(compared.cannot_change("image", running, declared))
 
 
-def _new_key(name: str, what: str, way: str, compared: Comparison) -> Iterator[Found]:
+def _new_key(name: str, what: str, way: str, compared: Comparison) -> Iterator[Refused]:
     """Yield each new value of a key. Each key is created once and kept in the stack's state."""
     for key in compared.before:
         if key.partition("-")[0] == name and compared.changed(key):
-            yield Found(
+            yield Refused(
                 f"This change would replace {what}",
                 way=f"Keep it. If others may know it, {way}. If the state already has a new key, import the state of "
                 "the version before: pulumi stack export --version N, then pulumi stack import",

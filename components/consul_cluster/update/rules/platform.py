@@ -50,8 +50,8 @@ def lock(plan: Plan, facts: Facts) -> Iterator[Finding]:
 def missing_lock(settings: CoreSettings, facts: Facts) -> Iterator[str]:
     """Yield why the cluster gets no lock. A preview that got no answer leaves the question to the update."""
     obstacle = facts.lock_obstacle
-    is_open = isinstance(obstacle, KubectlError) and (facts.previews or not facts.connected)
-    if settings.lock_enabled and obstacle and not is_open:
+    is_unanswered = isinstance(obstacle, KubectlError) and (facts.previews or not facts.connected)
+    if settings.lock_enabled and obstacle and not is_unanswered:
         yield unlocked(settings, str(obstacle))
 
 

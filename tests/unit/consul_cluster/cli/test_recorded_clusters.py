@@ -32,6 +32,26 @@ def test_a_replaced_ca_that_is_still_to_be_deleted_is_ignored() -> None:
     assert list(clusters(state)) == [EAST]
 
 
+def with_record(record):
+    state = exported(("east", "shop"))
+    component = state["deployment"]["resources"][1]["urn"]
+    urn = f"{component.removesuffix('::east')}$pulumi:index:Stash::east"
+    stash = {"urn": urn, "type": "pulumi:index:Stash", "parent": component, "outputs": {"input": record}}
+    state["deployment"]["resources"].append(stash)
+    return state
+
+
+def test_what_the_record_has_encrypted_is_unknown():
+    hidden = ["a", {"ciphertext": "x"}]
+    (found,) = clusters(with_record({"serverReplicas": 5.0, "usedAddOns": hidden, "accessors": hidden}))
+    assert (len(found.server_pods), found.record.accessors.declared) == (5, set())
+
+
+def test_the_state_of_a_later_version_is_refused():
+    with pytest.raises(OperationError, match="its state has format 9"):
+        list(clusters(with_record({"format": 9.0})))
+
+
 def test_the_acl_job_is_known_as_the_stack_declares_it() -> None:
     state = exported(("east", "shop"))
     component = state["deployment"]["resources"][1]["urn"]

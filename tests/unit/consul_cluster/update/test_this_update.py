@@ -70,7 +70,7 @@ def test_a_namespace_is_not_deleted_or_taken_over_because_of_a_setting() -> None
 
 def test_the_state_of_a_later_version_is_refused() -> None:
     assert not refused(production(), recorded(production()) | HEALTHY)
-    assert refused(production(), recorded(production(), format=9.0) | HEALTHY) == (
+    assert refused(production(), recorded(production(), format=9.0, caKeys="of another shape") | HEALTHY) == (
         "A later version of consul-cluster has updated this stack: its state has format 9, and this version reads "
         "formats up to 8. Use that version, or a later one"
     )

@@ -1,14 +1,17 @@
 """What the settings and the state refuse together."""
 
+import pulumi
+import pytest
+
 from consul_cluster.basics.fingerprint import fingerprint
 from consul_cluster.basics.identity import REVISION_ANNOTATION
 from consul_cluster.resources.trust.given_ca import given_cas
-from consul_cluster.update.decide import propose
+from consul_cluster.update.decide import decide, propose
 from consul_cluster.update.rules.running import changes
 from consul_cluster.update.this_update import update_of
 from tests.support.graph import in_state, production, stash
 from tests.support.own_ca import own_ca
-from tests.support.plans import facts_of
+from tests.support.plans import facts_of, healthy_state
 
 
 def refused(before, after, running=None, healthy=True, recorded=None, annotation=REVISION_ANNOTATION):
@@ -50,3 +53,9 @@ def test_another_ca_of_the_user_is_refused():
     same, known = production(ca_certificates={"1": ca}, ca_issuers={"1": "ca"}), given_cas({"1": ca}, [1])[1].identity
     assert refused(same, same, recorded={"caKey": fingerprint(known)}) == ""
     assert "the subject of your own CA" in refused(same, same, recorded={"caKey": fingerprint("another")})
+
+
+def test_an_unreadable_ca_of_a_running_cluster_is_an_error_of_its_setting():
+    settings = production(ca_certificates={"1": "CA"}, ca_issuers={"1": "ca"})
+    with pytest.raises(pulumi.RunError, match="it has no certificate in PEM"):
+        decide(settings, facts_of(settings, healthy_state(settings)))

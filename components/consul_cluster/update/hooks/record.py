@@ -12,7 +12,7 @@ from consul_cluster.update.rules.live_refusals import UNCONFIRMED, misleading_al
 
 
 async def refuse_new_key(context: Context, args: pulumi.ResourceHookArgs) -> None:
-    """Refuse to replace a key of a healthy cluster. The record's hook runs only when the state has lost the old one."""
+    """Refuse to replace a key of a healthy cluster. The record's hook would be too late to keep the old key."""
     plan = context.plan
     if plan.update.healthy:
         raise_all(refusals(plan.update.last.values, {fingerprint_name(plan.naming.name, args.name): UNKNOWN}))
