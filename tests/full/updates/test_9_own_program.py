@@ -76,7 +76,7 @@ def test_a_preview_names_the_restart(stack):
     stack.pulumi("config", "set", "consul-cluster:logJson", "true")
     diff = stack.preview("--diff")
     stack.pulumi("config", "rm", "consul-cluster:logJson")
-    assert "restarts the servers and the clients of the cluster consul. The reason: a change of logJson" in diff
+    assert "restarts the servers of the cluster consul. The reason: a change of logJson" in diff
     assert "caValidityHours" not in diff
 
 

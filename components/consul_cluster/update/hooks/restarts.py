@@ -54,6 +54,8 @@ class Restarts:
         return pulumi.ResourceTransformationResult(props, hooked(args.opts, hooks))
 
     async def _compare_templates(self, args: pulumi.ResourceHookArgs) -> None:
+        if (await hook_value(args.new_inputs, "spec")).get("replicas") == 0:
+            return
         sides = (args.old_inputs, args.new_inputs, args.old_outputs, args.new_outputs)
         old, new, live, admitted = [(await hook_value(values, "spec")).get("template") for values in sides]
         # The platform may rewrite the fields that differ.
