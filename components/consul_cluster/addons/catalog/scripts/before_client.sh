@@ -25,10 +25,10 @@ wait_for_sidecars() {
 }
 
 # After a crash, the agent would register the sidecars' instances again, with critical checks. Of two instances with one address,
-# Envoy uses only the first, so callers would lose the healthy one at another client.
+# Envoy uses only the first, so callers would lose the healthy one at another client. Only sidecars of earlier versions have proxies here.
 forget_sidecars() {
     jq --raw-output '.Service | (.Meta["pod-name"] // empty) as $pod
-        | select(.ID | ltrimstr($pod) | test("^-[0-9a-f]{8}$")) | input_filename' \
+        | select(.ID | ltrimstr($pod) | test("^-[0-9a-f]{8}(-sidecar-proxy)?$")) | input_filename' \
         "${AGENT_KEYRING%/serf/*}"/services/[0-9a-f][0-9a-f]* 2>/dev/null | while read -r file; do rm "$file"; done
 }
 

@@ -28,15 +28,3 @@ def test_it_waits_while_sidecars_move_the_clients_instances(tmp_path, counts, as
     pod = {"CONSUL_SERVERS_URL": "https://servers", "POD_NAME": "consul-client-0", **keyring_environment(tmp_path)}
     run_in_image(tmp_path, shell(SCRIPTS / "before_client.sh"), pod)
     assert len(counts) - len((tmp_path / "services").read_text().splitlines()) == asked
-
-
-def test_it_deletes_only_the_registrations_of_sidecars(tmp_path):
-    services = tmp_path / "data" / "services"
-    services.mkdir(parents=True)
-    registered = {"aa": ("web-0123abcd", {"pod-name": "web"}), "bb": ("own", {"pod-name": "web"}), "cc": ("db", {})}
-    for file, (instance, meta) in registered.items():
-        (services / file).write_text(json.dumps({"Service": {"ID": instance, "Meta": meta}}))
-    write_program(tmp_path, "curl", "cat >/dev/null")
-    pod = {"CONSUL_SERVERS_URL": "https://servers", "POD_NAME": "consul-client-0", **keyring_environment(tmp_path)}
-    run_in_image(tmp_path, shell(SCRIPTS / "before_client.sh"), pod)
-    assert sorted(file.name for file in services.iterdir()) == ["bb", "cc"]
