@@ -96,7 +96,7 @@ class RecordedCluster:
     @property
     def declared_generations(self) -> Mapping[str, list[int]]:
         """Return the generations of each key, by its setting, that the last update declared."""
-        return generations({**Mark().generations, **self.settings})
+        return generations(self.settings)
 
     @property
     def clients_may_trust_removed_cas(self) -> bool:

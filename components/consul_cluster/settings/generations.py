@@ -22,5 +22,8 @@ def generation_name(base: str, generation: int) -> str:
 
 
 def generations(values: Mapping[str, Any]) -> dict[str, list[int]]:
-    """Return the generations of each key, by its setting, in values from the state, where numbers are floats."""
-    return {setting: [int(generation) for generation in values[setting]] for setting in KEY_SETTINGS}
+    """Return the generations of each key, by its setting, in values from the state, where numbers are floats.
+
+    A key whose setting is missing has only its first generation.
+    """
+    return {setting: [int(generation) for generation in values.get(setting, [1])] for setting in KEY_SETTINGS}

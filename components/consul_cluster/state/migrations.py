@@ -76,7 +76,7 @@ def read_record(naming: Naming, state: State) -> Record:
         storage_nodes=nodes,
         storage_size=values.get("storageSize", ""),
         outside_agents=tuple(values.get("outsideAgents", ())),
-        generations=generations({**Mark().generations, **values}),
+        generations=generations(values),
         fingerprints={key: value for key, value in values.items() if key.partition("-")[0] in FINGERPRINTS},
         secret_keys=tuple(values.get(SECRET_KEYS, ())),
         configured_keys=values.get("configuredKeys", {}),
@@ -106,8 +106,7 @@ def is_outdated(stateful_set: Mapping[str, Any]) -> bool:
 
 def _read_mark(stored: Any, *, acl_enabled: bool) -> Mark:
     """Return a mark. Early ones are missing, or `true`, or lack `aclEnabled` and some keys."""
-    values: dict[str, Any] = {**Mark().generations}
-    values |= cast("Mapping[str, Any]", stored) if isinstance(stored, Mapping) else {}
+    values = cast("Mapping[str, Any]", stored if isinstance(stored, Mapping) else {})
     return Mark(
         generations=generations(values),
         acl_enabled=bool(values.get("aclEnabled", acl_enabled)),

@@ -55,7 +55,7 @@ _KNOWN_FROM_START = {
 class Mark:
     """What a health check has confirmed of every agent: docs/adr/0026-a-new-ca-in-steps.md."""
 
-    generations: Mapping[str, list[int]] = field(default_factory=lambda: {key: [1] for key in KEY_SETTINGS})
+    generations: Mapping[str, list[int]] = field(default_factory=lambda: generations({}))
     """The generations of keys, by setting, the one in use first."""
     acl_enabled: bool = False
     image: str = ""
