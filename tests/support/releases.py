@@ -8,7 +8,7 @@ from pathlib import Path
 from tests.support.stack import PROJECT_DIR
 from tools.commands import run
 
-# A version for each format of the state. The last one is the last release, or a later commit of main.
+# A commit of main for each format of the state.
 FORMATS = {
     1: "3cf81a1a874c7aefca692bb6f727febc2a460d76",
     2: "5e120b35cac1b7c69c135b68430a2409e4bf716f",
@@ -17,6 +17,7 @@ FORMATS = {
     5: "48fe36ba758dc0c34889cdd51ed8f8faa7db4503",
     6: "ed505914d0452bc9b8022423ff402a72cf663783",
     7: "efb02e046485c5d323ca08dcea226d5315d9b1b4",
+    8: "252b55a7a633a3776e773b29c350e0a6a2adfb5d",
 }
 
 _GIT_SECONDS = 120

@@ -1,4 +1,4 @@
-"""A stack of the last release, with a mesh and a gateway, that is upgraded under load and then rotates its keys.
+"""A stack of format 7, with a mesh and a gateway, that is upgraded under load and then rotates its keys.
 
 The files run in the order of their numbers, and no change is undone. The first file has a small stack of its own.
 """
@@ -23,7 +23,7 @@ from tools.devcluster import loaded_images
 from tools.devcluster.faults import prefer_enforcers
 from tools.toolchain.parts import PREVIOUS_CONSUL_VERSION
 
-# The last release must know each of these settings.
+# The version of format 7 must know each of these settings.
 SETTINGS = with_mesh(E2E_DEVELOPMENT | REGISTERING) | {
     "image": f"hashicorp/consul:{PREVIOUS_CONSUL_VERSION}",
     "apiGateways": {"door": {"listeners": [{"port": 80, "routes": [{"service": "http-store"}]}]}},
@@ -43,14 +43,14 @@ class Upgrade(NamedTuple):
 
 @pytest.fixture(scope="package")
 def old_stack(cluster, tmp_path_factory):
-    """Return the stack as the last release creates it, with the previous version of Consul."""
+    """Return the stack as the version of format 7 creates it, with the previous version of Consul."""
     cluster.add_provisioner()
     # With so many pods, new connections would wait for seconds on a slow machine.
     prefer_enforcers(cluster)
     cluster.load_image(toolchain.consul_image("consul-previous-image"))
     prepare(cluster)
     folder = tmp_path_factory.mktemp("change")
-    release = extracted(FORMATS[max(FORMATS)], folder / "release")
+    release = extracted(FORMATS[7], folder / "release")
     stack = Stack(folder, E2E_NAMESPACE, cluster.kubeconfig, project=release)
     stack.configure(SETTINGS | {"ingressPort": cluster.https_port})
     stack.up()
@@ -59,7 +59,7 @@ def old_stack(cluster, tmp_path_factory):
 
 @pytest.fixture(scope="package")
 def apps(old_stack):
-    """Yield a namespace with an instance of `app` on each node. Its pods keep the sidecars of the last release."""
+    """Yield a namespace with an instance of `app` on each node. Its pods keep the sidecars of format 7."""
     namespace = restricted_namespace(old_stack.kubeconfig, "apps")
     with on_every_node(namespace):
         yield namespace

@@ -1,4 +1,4 @@
-"""One update under load takes a stack of the last release to this checkout, and to its version of Consul."""
+"""One update under load takes a stack of format 7 to this checkout, and to its version of Consul."""
 
 import json
 import re

@@ -27,7 +27,7 @@ def is_disposable(resource):
 @pytest.mark.parametrize("number", FORMATS)
 def test_an_update_keeps_the_volumes_keys_and_tokens(number, tmp_path):
     stack, values = restored(number, tmp_path)
-    if "peers" in stack.settings:
+    if number < 8 and "peers" in stack.settings:
         # The changelog's step: with several namespaces, an exported name needs an owner.
         stack.configure(stack.settings | {"serviceLogins": [*stack.settings["serviceLogins"], "apps/app"]})
     stack.environment["PULUMI_OPTION_REFRESH"] = "false"

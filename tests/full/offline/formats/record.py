@@ -46,6 +46,7 @@ SETTINGS = {
     5: ("dev", _ADD_ONS),
     6: ("prod", with_mesh(_TOKENS) | _GATEWAY),
     7: ("dev", _ADD_ONS | _GATEWAY),
+    8: ("dev", _ADD_ONS | _GATEWAY | {"serviceLogins": ["mesh/store", "apps/app"]}),
 }
 
 
