@@ -21,6 +21,8 @@ EVERYTHING = {
     "teamRules": True,
     "peers": {"west": {"namespace": "west", "exports": ["web"]}},
     "peerSilenceSeconds": 60,
+    # Consul 2.1 does not allow peerSilenceSeconds.
+    "image": "hashicorp/consul:1.22.7",
     "registerServices": True,
     "apiGateways": {"door": {"listeners": [{"port": 443, "service": "web", "tlsSecret": "door"}]}},
     "terminatingGateway": {"billing": {}},
