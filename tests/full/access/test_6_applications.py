@@ -38,27 +38,27 @@ def test_the_application_of_the_manual_is_gone_before_it_stops(apps: Consul, con
 
 def test_tags_metadata_ports_and_a_grpc_check(stack: Stack, apps: Consul, consul: Consul) -> None:
     rule = 'traefik.http.routers.a.rule=Host(`a.example`, "b.example")'
-    named = application(
-        "named", port="http=80,\nadmin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
+    tagged = application(
+        "tagged", port="http=80,\nadmin=8080\n", check=":8080/health", tags=f"v2\n{rule}\n", meta="team=Zoë, query=a=b"
     )
-    named["spec"]["shareProcessNamespace"] = True
+    tagged["spec"]["shareProcessNamespace"] = True
     # An agent is the only gRPC server in the image. It has no health service, and says so by gRPC.
     late = "until [ -e /tmp/start ]; do sleep 0.2; done; exec consul agent -dev -client=0.0.0.0"
     grpc = application("grpc", ["sh", "-c", late], port="8502", check="grpc")
-    with running(apps, account("named"), account("grpc"), workload("StatefulSet", named), grpc):
-        service = wait_for("instance", lambda: instances(consul, "named"))[0]["Service"]
+    with running(apps, account("tagged"), account("grpc"), workload("StatefulSet", tagged), grpc):
+        service = wait_for("instance", lambda: instances(consul, "tagged"))[0]["Service"]
         assert (service["Port"], service["Tags"]) == (80, ["v2", rule])
-        assert service["Meta"] == {"team": "Zoë", "query": "a=b", "pod-name": "named-0", "k8s-namespace": "apps"}
-        lookup = ("nslookup", "-type=srv", "named.service.admin.port.consul", "127.0.0.1:8600")
+        assert service["Meta"] == {"team": "Zoë", "query": "a=b", "pod-name": "tagged-0", "k8s-namespace": "apps"}
+        lookup = ("nslookup", "-type=srv", "tagged.service.admin.port.consul", "127.0.0.1:8600")
         wait_for("port in DNS", lambda: " 8080 " in consul.run("consul-0", *lookup))
         # The check is critical all the time, and the log has each reason.
         wait_for("refused connection", lambda: "connection refused" in sidecar_log(apps, "grpc"))
         apps.run("grpc", "sh", "-c", "touch /tmp/start")
         wait_for("answer by gRPC", lambda: "code = Unimplemented" in sidecar_log(apps, "grpc"))
-        apps.run("named-0", "sh", "-c", "rm /tmp/health")
-        wait_for("critical instance", lambda: not instances(consul, "named"))
-        assert "FAIL  check" in explained(stack, "apps/named-0", check=False)
-    assert instances(consul, "named", "") == []
+        apps.run("tagged-0", "sh", "-c", "rm /tmp/health")
+        wait_for("critical instance", lambda: not instances(consul, "tagged"))
+        assert "FAIL  check" in explained(stack, "apps/tagged-0", check=False)
+    assert instances(consul, "tagged", "") == []
 
 
 def test_a_job_logs_in_again_and_completes(apps: Consul, consul: Consul) -> None:
