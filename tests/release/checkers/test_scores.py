@@ -19,6 +19,7 @@ EVERYTHING = {
     "clusterDns": "coredns",
     "meshNamespaces": ["shop"],
     "teamRules": True,
+    "intentions": {"web": []},
     "peers": {"west": {"namespace": "west", "exports": ["web"]}},
     "peerSilenceSeconds": 60,
     # Consul 2.1 does not allow peerSilenceSeconds.
