@@ -14,6 +14,7 @@ from tests.support.consul import Consul
 from tests.support.local_kubernetes import local_kubernetes
 from tests.support.pods import IDLE, pod, running
 from tests.support.stack import Stack
+from tools import toolchain
 from tools.devcluster.addons import INGRESS_CLASS, INGRESS_NAMESPACE
 
 DEFAULT = "storageclass.kubernetes.io/is-default-class"
@@ -152,7 +153,8 @@ def test_a_user_who_may_not_ask_gets_the_default_class_and_keeps_it(cluster, oth
     config["users"][0]["user"]["as"] = "team"
     (other.folder / "kubeconfig").write_text(json.dumps(config))
     other.environment["KUBECONFIG"] = str(other.folder / "kubeconfig")
-    other.configure(other.settings | {"createNamespace": False})
+    # This user cannot read the nodes, whose labels name the image that the local Kubernetes has.
+    other.configure(other.settings | {"createNamespace": False, "image": toolchain.CONSUL_IMAGE})
     said = other.up()
     assert "Not checked: nodes, StorageClasses. The reason: kubectl failed: Error from server (Forbidden)" in said
     assert "The servers' volumes: the default StorageClass." in said
