@@ -121,6 +121,7 @@ def _answers(consul: Consul, probe: Probe) -> list[str]:
 def _watch_catalog(consul: Consul, seen: Seen, stop: Event) -> None:
     """Record the absences. An absence lasts from an answer without an instance to the next with it."""
     since: dict[str, float] = {}
+    answers = 0
 
     def record(now: float) -> None:
         seen.absence_seconds |= {name: max(seen.absence_seconds[name], now - start) for name, start in since.items()}
@@ -128,7 +129,9 @@ def _watch_catalog(consul: Consul, seen: Seen, stop: Event) -> None:
     while not stop.wait(0.5):
         with suppress(AssertionError):  # the server restarts, or has no leader
             missing, now = incomplete(consul), time.monotonic()
+            answers += 1
             record(now)
             seen.failing |= missing
             since = {name: since.get(name, now) for name in missing}
+    assert answers, "the catalog has never answered"
     record(time.monotonic())

@@ -6,7 +6,7 @@ import ssl
 from collections.abc import Generator
 from contextlib import contextmanager
 from dataclasses import replace
-from http.client import HTTPSConnection
+from http.client import HTTPException, HTTPSConnection
 from threading import Event, Thread
 
 from tests.support.applications import unharmed
@@ -45,7 +45,7 @@ def calling(port: int, trust: ssl.SSLContext) -> Generator[list[str]]:
                 connection.request("GET", "/v1/status/leader")
                 if connection.getresponse().status != 200:
                     failed.append("no answer")
-            except OSError as error:
+            except (OSError, HTTPException) as error:
                 failed.append(str(error))
             finally:
                 connection.close()

@@ -92,3 +92,4 @@ def test_an_intention_for_a_caller_at_home_is_none_for_that_of_the_peer(pair, me
     assert answers() == ["ok", "ok"]
     pair.east.update(intentions={store: ["caller"] for store in STORES.values()})
     wait_for("denial", lambda: "ok" not in answers())
+    assert not any("ok" in answers() for _ in range(5))

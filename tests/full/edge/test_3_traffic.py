@@ -48,4 +48,4 @@ def test_explain_finds_a_missing_entry(stack, consul, mesh, entry, url, answer, 
     said = explained(stack, *asked, check=False)
     consul.api("config", "--request", "PUT", "--data", json.dumps(before))
     assert finding in said
-    wait_for("right answer", lambda: answer not in seen(mesh, url))
+    wait_for("right answer", lambda: (found := seen(mesh, url)).startswith("200") and answer not in found)

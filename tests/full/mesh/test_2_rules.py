@@ -87,6 +87,7 @@ def test_a_teams_example_allows_a_call_and_its_deletion_denies_it(stack, mesh):
     assert "Entries in effect: 3" in explained(stack, "mesh/configmap/rules")
     mesh.kubectl("delete", "configmap/rules")
     wait_for("a denied call", lambda: not allowed())
+    assert not any(allowed() for _ in range(5))
 
 
 def test_no_team_changes_the_entries_of_another_or_of_the_stack(consul, books):

@@ -118,8 +118,9 @@ def test_calls_and_an_open_connection_outlast_each_killed_leader(cluster, stack,
     wait_for("more answers", lambda: answers() > before + 10)
 
 
-def test_a_name_that_has_outlasted_the_outage_ends_with_its_pod(mesh, lookup):
-    wait_for("end of the name", lambda: mesh.run("caller", "sh", "-c", f"{lookup} || echo gone"), 180)
+def test_a_name_that_has_outlasted_the_outage_ends_with_its_pod(stack, mesh):
+    ask = ("nslookup", "-type=a", "plain.service.consul.", stack.outputs()["dnsAddress"].removesuffix(":53"))
+    wait_for("end of the name", lambda: "NXDOMAIN" in mesh.run("caller", *ask, check=False), 180)
 
 
 def test_a_rollout_drops_no_call_30_s_after_the_callers_server_has_frozen(cluster, mesh, consul):

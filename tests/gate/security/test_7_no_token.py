@@ -60,6 +60,12 @@ def gives_nothing(call: Call, status: int, text: str) -> bool:
     return empty and call.route.startswith("GET")
 
 
+def was_closed(status: int, text: str) -> bool:
+    """Return whether a snapshot's connection closed before the answer. The steps are those of Consul's SnapshotRPC."""
+    steps = ("encode request", "copy snapshot in", "half close snapshot connection", "decode response")
+    return status == 0 or any(f"failed to {step}" in text for step in steps)
+
+
 @pytest.mark.parametrize("role", ["client", "server"])
 def test_only_the_public_routes_answer(consul: Consul, mesh: Consul, values: dict[str, str], role: str) -> None:
     every = [*calls(values)]
@@ -72,7 +78,7 @@ def test_only_the_public_routes_answer(consul: Consul, mesh: Consul, values: dic
         found = answers(*caller, every)
         # The connection may close before the refusal of a snapshot arrives: https://github.com/hashicorp/consul/issues/6893
         for _ in range(5):
-            cut = [call for call in every if "snapshot" in call.route and found[call][0] in (0, 500)]
+            cut = [call for call in every if "snapshot" in call.route and was_closed(*found[call])]
             found |= answers(*caller, cut) if cut else {}
     assert sum(not gives_nothing(call, *answer) for call, answer in warmed.items()) > len(reads) / 2
     given = {call.route: answer for call, answer in found.items() if not gives_nothing(call, *answer)}
