@@ -82,7 +82,7 @@ e2e: ## Run the scenarios or levels that AREA=NAME,NAME lists, one at a time, or
 
 # In a broken cluster, each remaining test would wait for its time limit.
 SCENARIO_OPTIONS = --verbose --maxfail=5
-# Only tests without a cluster run side by side. Most tests of the pods' programs wait.
+# Only tests without a cluster run side by side. Those of `pods` mostly wait, so five can share two cores.
 tests/unit tests/gate/repository tests/gate/contracts tests/full/offline: SCENARIO_OPTIONS = --numprocesses=2 --dist=loadfile
 tests/gate/pods: SCENARIO_OPTIONS = --numprocesses=5 --dist=loadfile
 

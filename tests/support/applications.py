@@ -86,18 +86,15 @@ def unharmed(consul: Consul, namespace: Consul) -> Generator[None]:
 
 
 @contextmanager
-def watched(consul: Consul, namespace: Consul, except_node: str = "", service: str = "app") -> Generator[Seen]:
-    """Watch the three instances of a service, and hold a lock with each kind of session on each agent.
-
-    The ID of an instance must begin with the name of its pod. By default, these are the pods of `on_every_node`.
-    """
-    wait_for("three instances", lambda: len(_ids(instances(consul, service))) == 3)
+def watched(consul: Consul, namespace: Consul, except_node: str = "") -> Generator[Seen]:
+    """Watch the three instances of `on_every_node`, and hold a lock with each kind of session on each agent."""
+    wait_for("three instances", lambda: len(_ids(instances(consul, "app"))) == 3)
     pods = tuple(
         each["metadata"]["name"] for each in namespace.objects("pods") if each["spec"]["nodeName"] != except_node
     )
-    expected = {instance for instance in _ids(instances(consul, service)) if instance.startswith(pods)}
+    expected = {instance for instance in _ids(instances(consul, "app")) if instance.startswith(pods)}
     assert len(expected) == (2 if except_node else 3)
-    passing = f"health/service/{service}?passing"
+    passing = "health/service/app?passing"
     # A token of its own, which no rotation revokes.
     token = json.loads(consul.consul("acl", "token", "create", "-policy-name=global-management", "-format=json"))
     seen, stop = Seen(), Event()

@@ -1,4 +1,4 @@
-"""Changes of a cluster during which no call through an Envoy may fail."""
+"""Find the server of an Envoy, and kill servers while they lead."""
 
 import re
 from ipaddress import IPv4Address

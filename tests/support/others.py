@@ -1,4 +1,4 @@
-"""Admission policies and quotas that a platform's owner adds to one namespace, and what `status` says."""
+"""Admission policies that a platform's owner adds to one namespace, and what `status` says."""
 
 import json
 from collections.abc import Generator, Mapping, Sequence

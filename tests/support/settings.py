@@ -22,7 +22,7 @@ E2E_DEVELOPMENT: dict[str, Any] = {
     "environment": "development",
     "namespace": E2E_NAMESPACE,
     "image": toolchain.CONSUL_IMAGE,
-    # Seven, because a test scales to seven servers.
+    # More entries than nodes, because tests add servers.
     "storageNodes": ["node-1", "node-2", "node-3", "node-1", "node-2", "node-3", "node-1"],
     "ingressEnabled": True,
     "ingressHost": "consul.localhost",

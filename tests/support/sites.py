@@ -33,9 +33,9 @@ def site(name: str, probe: dict[str, Any] | None = None, account: str = "", **an
     return made
 
 
-def http_probe(path: str, host: str = "", **fields: int) -> dict[str, Any]:
+def http_probe(path: str, host: str = "") -> dict[str, Any]:
     headers = [{"name": "Host", "value": host}] if host else []
-    return {"httpGet": {"path": path, "port": "http", "httpHeaders": headers}, "periodSeconds": 2, **fields}
+    return {"httpGet": {"path": path, "port": "http", "httpHeaders": headers}, "periodSeconds": 2}
 
 
 def explained(stack: Stack, *arguments: str, check: bool = True) -> str:

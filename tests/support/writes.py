@@ -32,7 +32,7 @@ done
 
 
 @contextmanager
-def writes(stack: Stack, consul: Consul, write_timeout_seconds: int = WRITE_TIMEOUT_SECONDS) -> Generator[None]:
+def writes(stack: Stack, consul: Consul) -> Generator[None]:
     """Write continuously through the servers' HTTPS Service. Retry a write that times out.
 
     At the end, check that every acknowledged write is stored, and that there was no long gap between two writes.
@@ -48,7 +48,7 @@ def writes(stack: Stack, consul: Consul, write_timeout_seconds: int = WRITE_TIME
         "writer",
         ["sh", "-c", WRITER],
         labels=INSIDE,
-        env={"SERVERS": outputs["httpsAddress"], "TIMEOUT": str(write_timeout_seconds)},
+        env={"SERVERS": outputs["httpsAddress"], "TIMEOUT": str(WRITE_TIMEOUT_SECONDS)},
         volumes={
             "/tls": {"secret": {"secretName": outputs["secretName"]}},
             "/acl": {"secret": {"secretName": "writer"}},

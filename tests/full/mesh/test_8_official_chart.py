@@ -1,7 +1,7 @@
 """The setting `chartNamespace`: a pod makes the calls of HashiCorp's Helm chart, with the values of the values file.
 
 The chart's own programs do not run. The calls are those of consul-k8s 1.9.11, control-plane/subcommand/server-acl-init.
-The stack has no other logins any more, so only this setting lets the servers call Kubernetes' API.
+test_7_updates.py removes all other logins, so only this setting lets the servers call Kubernetes' API.
 """
 
 import base64

@@ -1,4 +1,4 @@
-"""The scenario `faults` has the other faults."""
+"""The leader is killed under load. The scenario `faults` has the other faults."""
 
 from tests.support.consul import wait_for
 from tests.support.faults import Scene, killed

@@ -64,7 +64,7 @@ def other(cluster, tmp_path):
 
 @contextmanager
 def default_class(cluster, name):
-    """Make another StorageClass the default, or none."""
+    """Make another StorageClass the default."""
 
     def mark(chosen):
         for each in ("standard", "dead"):

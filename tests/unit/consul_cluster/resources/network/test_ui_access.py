@@ -1,4 +1,4 @@
-"""The way to the web UI. tests/release/platforms calls it through a real ingress controller."""
+"""The way to the web UI. tests/gate/dev calls it through a real ingress controller."""
 
 import socket
 
