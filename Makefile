@@ -92,7 +92,7 @@ tests/unit $(SCENARIOS): $(INSTALLED_FOR_TESTS)
 	$(VENV)/python -m pytest $(SCENARIO_OPTIONS) $@
 
 .PHONY: soak
-soak: tools checkers ## Change clusters under load and random faults, for HOURS=n hours (1)
+soak: $(INSTALLED_FOR_TESTS) tools ## Change clusters under load and random faults, for HOURS=n hours (1)
 	@$(VENV)/python -m pytest --timeout=0 --hours=$(HOURS) tests/soak.py
 
 .PHONY: lint
@@ -151,8 +151,8 @@ python:
 .PHONY: packages
 packages: $(INSTALLED_FOR_TESTS) ## Install the Python packages, those for tests included
 
-# `make soak` also needs the previous version of Consul. Built beside Consul, it takes a third of the time.
-soak: WITH := consul-previous-image
+# What `make soak` also needs. Built beside Consul, the previous version takes a third of the time.
+soak: WITH := consul-previous-image linearizability
 
 .PHONY: tools
 tools: $(INSTALLED) ## Build Pulumi and the local Kubernetes
