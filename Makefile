@@ -75,7 +75,8 @@ test: lint $(FIRST_SCENARIOS) ## Run lint and the quick tests, and try the stack
 test: export PIP_COMPILE := false
 
 .PHONY: e2e
-e2e: ## Run the scenarios or levels that AREA=NAME,NAME lists, one at a time, or AREA=all
+e2e: ## Run the scenarios or levels that AREA=NAME,NAME lists, one at a time; AREA=all is all but make test
+	$(if $(filter %$(COMMA),$(lastword $(AREA))),$(error AREA = $(AREA) ends with a comma; put no space between the names))
 	$(foreach name,$(or $(AREAS),(empty)),$(if $(strip $(call named,$(name))),,$(error \
 		AREA = $(name) cannot be used; allowed: all $(LEVELS) unit $(notdir $(SCENARIOS)))))
 	@$(MAKE) --no-print-directory --keep-going $(foreach name,$(AREAS),$(call named,$(name)))
