@@ -52,9 +52,9 @@ def pods(mesh, books):
 
 @pytest.fixture
 def lookup(stack):
-    """Return a command that succeeds if the name of the service `plain` resolves."""
+    """Return the command that looks up the name of the service `plain`."""
     address = stack.outputs()["dnsAddress"].removesuffix(":53")
-    return f"timeout 2 nslookup -type=a plain.service.consul. {address} | grep -q ^Name"
+    return f"nslookup -type=a plain.service.consul. {address}"
 
 
 def wait_for_stores(consul):
@@ -91,13 +91,14 @@ def test_a_killed_envoy_comes_back(cluster, mesh, consul):
 
 
 def test_calls_go_on_and_names_resolve_while_all_servers_are_frozen(cluster, mesh, consul, lookup):
-    wait_for("name", lambda: mesh.run("plain", "sh", "-c", f"{lookup} && echo found"))
+    resolves = f"timeout 2 {lookup} | grep -q ^Name"
+    wait_for("name", lambda: mesh.run("plain", "sh", "-c", f"{resolves} && echo found"))
     with no_call_fails(mesh), ExitStack() as thaw:
         for server in server_names(3):
             faults.freeze(cluster, consul.namespace, server)
             thaw.callback(faults.thaw, cluster, consul.namespace, server)
         # Longer than the clients trust a token, and than gossip needs to find the servers dead.
-        lookups = f"for second in $(seq 45); do {lookup} || echo $second; sleep 1; done"
+        lookups = f"for second in $(seq 45); do {resolves} || echo $second; sleep 1; done"
         assert mesh.run("plain", "sh", "-c", lookups) == ""
         thaw.close()
         consul.wait_healthy(seconds=180)
@@ -118,9 +119,8 @@ def test_calls_and_an_open_connection_outlast_each_killed_leader(cluster, stack,
     wait_for("more answers", lambda: answers() > before + 10)
 
 
-def test_a_name_that_has_outlasted_the_outage_ends_with_its_pod(stack, mesh):
-    ask = ("nslookup", "-type=a", "plain.service.consul.", stack.outputs()["dnsAddress"].removesuffix(":53"))
-    wait_for("end of the name", lambda: "NXDOMAIN" in mesh.run("caller", *ask, check=False), 180)
+def test_a_name_that_has_outlasted_the_outage_ends_with_its_pod(mesh, lookup):
+    wait_for("end of the name", lambda: "NXDOMAIN" in mesh.run("caller", *lookup.split(), check=False), 180)
 
 
 def test_a_rollout_drops_no_call_30_s_after_the_callers_server_has_frozen(cluster, mesh, consul):
