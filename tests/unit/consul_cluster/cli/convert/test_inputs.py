@@ -1,5 +1,6 @@
 """Folders, the output of `kubectl get`, and input that is large or deep."""
 
+import gc
 import json
 import sys
 from pathlib import Path
@@ -120,6 +121,8 @@ def test_the_work_grows_in_proportion() -> None:
             counted += 1
 
         text, profiler = json.dumps(listed(*objects)), sys.getprofile()
+        # The finalizers of what earlier tests left would be counted too.
+        gc.collect()
         sys.setprofile(count_call)
         try:
             Converted(text)
