@@ -3,6 +3,7 @@
 import json
 import re
 
+from consul_cluster.basics.image_references import tag_version
 from tests.full.change.observers import CALLED
 from tests.support.applications import instances
 from tests.support.consul import wait_for
@@ -23,8 +24,8 @@ def test_the_upgrade_restarts_one_server_at_a_time(upgrade, consul):
 def test_the_upgrade_keeps_keys_tokens_and_volumes(upgrade, stack, consul):
     assert consul.consul("kv", "get", "previous/version") == "kept\n"
     changed = {name for name, value in upgrade.outputs.items() if stack.outputs()[name] != value}
-    # The agents' configuration depends on the version of Consul.
-    assert changed - {"configMapName"} == {"image"}
+    # From 2.0.3 on, the agents' configuration has a limit for gRPC.
+    assert changed == ({"image", "configMapName"} if tag_version(toolchain.CONSUL_IMAGE) >= (2, 0, 3) else {"image"})
     assert upgrade.urns <= stack.urns()
     assert upgrade.lasting_objects <= consul.lasting_objects()
     stack.preview("--expect-no-changes")
