@@ -11,12 +11,14 @@ from typing import Any
 
 import pytest
 
+from consul_cluster.basics.image_references import tag_version
 from tests.full.access.s3 import DATA, stored
 from tests.support.applications import instances
 from tests.support.consul import Consul, wait_for
 from tests.support.operations import consul_cluster, killed
 from tests.support.services import addresses, apply, endpoints
 from tests.support.settings import E2E_NAMESPACE
+from tools import toolchain
 
 # Writes keys that `consul kv import` cannot write, and a value that does not fit into a transaction.
 WRITE_ODD = """
@@ -31,7 +33,10 @@ head -c 500000 /dev/zero >/tmp/odd
 send /tmp/odd 'kv/restored/large%20value?flags=7'
 rm /tmp/odd
 """
-ODD_NAMES = ["a space at the end ", "a%20b", "a//b", "../b", "line\nbreak", "ü"]
+ODD_NAMES = ["a%2Fb", "a//b", "line\nbreak", "ü"]
+# Later versions refuse to store these.
+if tag_version(toolchain.CONSUL_IMAGE) < (1, 22, 8):
+    ODD_NAMES += ["a space at the end ", "a%20b", "../b"]
 
 
 def run(consul: Consul, cron_job: str, name: str, *, succeeds: bool = True) -> str:
@@ -141,7 +146,7 @@ def test_keys_of_any_name_and_size_are_restored_by_their_prefix(stack, consul, s
     keys, _ = saved
     before = entries(consul, "restored/")
     restore = ("restore", stack.name, file, "--prefix", "restored/")
-    assert "7 added, 1 changed" in consul_cluster(stack, *restore, "--dry-run")
+    assert f"{len(keys) - 1} added, 1 changed" in consul_cluster(stack, *restore, "--dry-run")
     assert entries(consul, "restored/") == before
 
     consul_cluster(stack, *restore, "--yes")
