@@ -23,7 +23,7 @@ def test_an_agent_with_another_gossip_key_cannot_join(consul: Consul) -> None:
         address = consul.address("stranger")
         logs = "".join(consul.kubectl("logs", server) for server in server_names(3))
         refused = [line for line in logs.splitlines() if f"from={address}" in line]
-        assert any("not encrypted" in line or "No installed keys could decrypt" in line for line in refused), logs
+        assert any("not encrypted" in line or "installed keys could decrypt" in line for line in refused), logs
         assert "stranger" not in {member.name for member in consul.members()}
 
 
