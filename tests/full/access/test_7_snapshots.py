@@ -34,7 +34,7 @@ send /tmp/odd 'kv/restored/large%20value?flags=7'
 rm /tmp/odd
 """
 ODD_NAMES = ["a%2Fb", "a//b", "line\nbreak", "ü"]
-# Later versions refuse to store these.
+# From 1.22.8 on, a transaction refuses these names.
 if tag_version(toolchain.CONSUL_IMAGE) < (1, 22, 8):
     ODD_NAMES += ["a space at the end ", "a%20b", "../b"]
 

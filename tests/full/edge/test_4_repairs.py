@@ -13,7 +13,7 @@ def test_a_restore_keeps_the_peering_and_brings_back_the_exports_and_queries_tha
     wait_for("end of the export", lambda: not pair.east.imported(SHARED))
     consul_cluster(west.stack, "snapshot", "west", file)
     printed = consul_cluster(west.stack, "restore", "west", file, "--yes")
-    # The restart for the mesh also renews the peers' connections.
+    # The servers restart for the mesh. That also reconnects the peers, so the leader does not restart again.
     assert "Restarting server 1 of" in printed
     assert "Restarting the leader" not in printed
     assert "to hear from east" in printed

@@ -121,7 +121,7 @@ def test_the_work_grows_in_proportion() -> None:
             counted += 1
 
         text, profiler = json.dumps(listed(*objects)), sys.getprofile()
-        # The finalizers of what earlier tests left would be counted too.
+        # Collect the garbage of earlier tests now, or the profiler would count its finalizers.
         gc.collect()
         sys.setprofile(count_call)
         try:

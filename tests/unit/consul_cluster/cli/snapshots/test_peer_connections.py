@@ -72,7 +72,9 @@ def test_the_leader_restarts(capsys, answers, silent) -> None:
     server = FakeServer(answers=answers, healthy_at=5)
     peer_connections.connect_again(server, CLUSTER)
     assert server.restarted == ["consul-1"]
-    assert ("warning: the peer east was not heard" in capsys.readouterr().out) is silent
+    printed = capsys.readouterr().out
+    assert "Restarting the leader" in printed
+    assert ("warning: the peer east was not heard" in printed) is silent
 
 
 @pytest.mark.parametrize(
