@@ -6,6 +6,7 @@ from tests.support.diagnosis import diagnosis
 from tools.devcluster.local_kubernetes import LocalKubernetes
 
 _LEVELS = {"unit": "gate", "gate": "gate", "full": "full", "release": "release"}
+_RUNNING: dict[str, LocalKubernetes] = {}
 
 
 def pytest_addoption(parser):
@@ -21,10 +22,19 @@ def pytest_collection_modifyitems(items):
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item):
-    """Add the state of each Kubernetes among a test's fixtures to the report of its failure."""
+def pytest_fixture_setup(request):
+    """Remember each running Kubernetes. A test's own arguments lack it if a fixture that uses it has failed."""
+    value = yield
+    if isinstance(value, LocalKubernetes):
+        _RUNNING[value.name] = value
+        request.addfinalizer(lambda: _RUNNING.pop(value.name, None))
+    return value
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_runtest_makereport():
+    """Add the state of each running Kubernetes to the report of a failure."""
     report = yield
     if report.failed:
-        clusters = {value.name: value for value in item.funcargs.values() if isinstance(value, LocalKubernetes)}
-        report.sections += [(f"Kubernetes {name}", diagnosis(cluster)) for name, cluster in clusters.items()]
+        report.sections += [(f"Kubernetes {name}", diagnosis(cluster)) for name, cluster in _RUNNING.items()]
     return report
