@@ -22,8 +22,8 @@ def test_an_agent_with_another_gossip_key_cannot_join(consul: Consul) -> None:
         wait_for("three refusals", lambda: consul.kubectl("logs", "stranger").count("Join cluster failed") >= 3)
         address = consul.address("stranger")
         logs = "".join(consul.kubectl("logs", server) for server in server_names(3))
-        refused = [line for line in logs.splitlines() if f"from={address}" in line]
-        assert any("not encrypted" in line or "installed keys could decrypt" in line for line in refused), logs
+        refused = [line.lower() for line in logs.splitlines() if f"from={address}" in line]
+        assert any("not encrypted" in line or "no installed keys could decrypt" in line for line in refused), logs
         assert "stranger" not in {member.name for member in consul.members()}
 
 
